@@ -36,9 +36,11 @@ const spokenLength = 200;
 
 interface BubbleProps extends BubbleRow {
   last: boolean;
+  /** A search hit, a quote or a mention has led here, so a long text is not folded. */
+  wanted: boolean;
 }
 
-export function Bubble({ message, album, first, last, tick }: BubbleProps) {
+export function Bubble({ message, album, first, last, wanted, tick }: BubbleProps) {
   const messages = album ?? [message];
   const { chat, id, from, body, replyTo } = message;
   // Reading the conversation directly would render every bubble again for each new message.
@@ -115,7 +117,7 @@ export function Bubble({ message, album, first, last, tick }: BubbleProps) {
           {body.type === "contact" && <ContactCard card={body} />}
           {card ?? (poll && <PollCard message={message} poll={poll} writable={writable} />)}
           <div class="bubble-text" dir={(text ? isRightToLeft(text) : rightToLeft) ? "rtl" : "ltr"}>
-            {text && <Text text={text} mentions={message.mentions} />}
+            {text && <Text text={text} mentions={message.mentions} unfolded={wanted} />}
             {(body.type === "deleted" || body.type === "raw" || (body.type === "text" && !body.text && !card)) && (
               <span class="placeholder">
                 <Summary message={message} count={messages.length} />
@@ -170,9 +172,9 @@ function bubbleClasses({ from, body, replyTo, mentions, problem, protection }: M
   return classes.filter(Boolean).join(" ");
 }
 
-function Text({ text, mentions }: { text: string; mentions?: string[] }) {
+function Text({ text, mentions, unfolded }: { text: string; mentions?: string[]; unfolded: boolean }) {
   const [whole, setWhole] = useState(false);
-  const shown = whole ? text : opening(text);
+  const shown = whole || unfolded ? text : opening(text);
   return (
     <>
       <span class="text" dir="auto">

@@ -1,6 +1,6 @@
 import { useRef, useState } from "preact/hooks";
 import { choicesIn, countVotes, mayLackVotes, type Message, type Poll } from "../../../client/src/internal";
-import { timelineOf } from "../state/chats";
+import { chatOf, timelineOf } from "../state/chats";
 import { me } from "../state/session";
 import { plural, t } from "../text/language";
 import { attempt } from "../ui/toast";
@@ -34,7 +34,7 @@ export function PollCard({ message, poll, writable }: { message: Message; poll: 
           <progress aria-hidden max={voters || 1} value={users.length} />
         </label>
       ))}
-      {mayLackVotes(message) && <span class="hint">{t("Some earlier votes may be missing on this device.")}</span>}
+      {mayLackVotes(message, chatOf(message.chat)?.outsideAt) && <span class="hint">{t("Some earlier votes may be missing on this device.")}</span>}
       <button type="button" class="link-button" onClick={() => showDetails(message)}>{t("View votes")}</button>
     </div>
   );

@@ -14,9 +14,10 @@ function Elapsed({ recording }: { recording: Recording }) {
     const timer = setInterval(() => setNow(Date.now()), 200);
     return () => clearInterval(timer);
   }, []);
+  if (!recording.take) return <span class="recording starting" role="status">{t("Waiting for the microphone…")}</span>;
   return (
     <span class="recording" role="timer" aria-label={t("Recording")}>
-      {formatDuration(recording.take?.elapsed() ?? 0)}
+      {formatDuration(recording.take.elapsed())}
     </span>
   );
 }

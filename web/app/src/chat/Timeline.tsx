@@ -3,7 +3,7 @@ import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/ho
 import { hasCode, isNotice, type AppSnapshot } from "../../../client/src/internal";
 import { firstUnread, getMessage } from "../history/queries";
 import { chatOf, parts, timelineOf } from "../state/chats";
-import { wantedMessage } from "../state/navigation";
+import { searchHit, wantedMessage } from "../state/navigation";
 import { reach } from "../state/past";
 import { sendCount } from "../state/sending";
 import { me, online } from "../state/session";
@@ -12,7 +12,7 @@ import { plural, t } from "../text/language";
 import { Icon } from "../ui/Icon";
 import { moveFocus } from "../ui/Menu";
 import { attempt, toast, toastError } from "../ui/toast";
-import { addBubble, type Row } from "./albums";
+import { addBubble, type BubbleRow, type Row } from "./albums";
 import { Bubble } from "./Bubble";
 import { MentionButton } from "./MentionButton";
 import { Scroller, type Place } from "./scroller";
@@ -64,6 +64,7 @@ export function Timeline({ chat }: { chat: string }) {
     snapshot.value = timeline.getSnapshot();
     setTarget({ id, flash, offset });
   };
+  const isWanted = ({ message, album = [message] }: BubbleRow) => target?.flash === true && album.some(({ id }) => id === target.id);
   const toEnd = async () => {
     setPinned(true);
     followScroller();
@@ -127,6 +128,8 @@ export function Timeline({ chat }: { chat: string }) {
     if (!target) return;
     const element = scroller.current?.reveal(target.id, snapshot.peek()?.hasNewer ?? false, target.offset);
     if (box.current?.querySelector(".quote-button:focus-visible")) element?.querySelector<HTMLElement>(".message-menu")?.focus({ preventScroll: true });
+    const hit = searchHit.peek();
+    if (element && target.flash && hit?.id === target.id) scroller.current?.revealWord(element, hit.word);
     if (target.flash) element?.animate({ backgroundColor: ["#2fb59c66", "#2fb59c66", "transparent"] }, 1800);
     followScroller();
   }, [target]);
@@ -182,7 +185,7 @@ export function Timeline({ chat }: { chat: string }) {
       <div ref={box} class="scroller" role="log" aria-label={t("Messages")} aria-live="off" tabIndex={0} onScroll={onScroll} onKeyDown={stepThroughMessages}>
         <div class="messages">
           {shown && !shown.hasOlderHere && (shown.hasOlder ? <Earlier shown={shown} load={() => attempt(timeline.loadOlder())} /> : rows.length === 0 && <Label text={t("No messages here yet.")} />)}
-          {rows.map((row) => ("message" in row ? <Bubble key={row.message.id} {...row} last={(row.album?.at(-1) ?? row.message) === lastBubble} /> : row))}
+          {rows.map((row) => ("message" in row ? <Bubble key={row.message.id} {...row} last={(row.album?.at(-1) ?? row.message) === lastBubble} wanted={isWanted(row)} /> : row))}
           {messages && !shown?.hasNewer && <Streams chat={chat} shown={messages} />}
         </div>
       </div>

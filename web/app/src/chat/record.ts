@@ -22,10 +22,9 @@ export function startRecording(chat: string): void {
 
 export async function sendRecording(recording: Recording): Promise<void> {
   const { chat, take } = recording;
-  if (!take) return;
   endRecording(recording);
-  const file = await take.stop();
-  if (file.size === 0) throw new Error(t("nothing was recorded"));
+  const file = await take?.stop();
+  if (!take || !file?.size) throw new Error(t("nothing was recorded"));
   const name = `voice.${file.type.includes("mp4") ? "m4a" : file.type.includes("ogg") ? "ogg" : "webm"}`;
   await sendFile(chat, { type: "audio", file, name, durationMs: take.elapsed() }, takeReply(chat));
 }

@@ -1,3 +1,5 @@
+import { excerpt } from "../text/search";
+
 /** Within this many pixels of the end, the user counts as being at the end. */
 const endSlack = 32;
 
@@ -84,5 +86,21 @@ export class Scroller {
     this.pinned = false;
     this.scrolled(hasNewer);
     return element;
+  }
+
+  /** Scrolls on from a message's start, if its first match of a folded word is below the view. */
+  revealWord(message: HTMLElement, word: string): void {
+    const texts = document.createTreeWalker(message.querySelector(".text") ?? message, NodeFilter.SHOW_TEXT);
+    for (let node = texts.nextNode(); node; node = texts.nextNode()) {
+      const [, match] = excerpt(node.textContent ?? "", word);
+      if (!match) continue;
+      const range = new Range();
+      range.selectNodeContents(node);
+      range.setStart(node, node.textContent?.indexOf(match) ?? 0);
+      const [line] = range.getClientRects();
+      const view = this.#box.getBoundingClientRect();
+      if (line && line.bottom > view.bottom) this.#box.scrollTop += line.top - view.top - view.height / 2;
+      return this.remember();
+    }
   }
 }

@@ -4,7 +4,7 @@ import { recoveredBesideOthers, vault } from "../recovery/state";
 import { chatOf } from "../state/chats";
 import { closePanel, openPanel } from "../state/navigation";
 import { may, me } from "../state/session";
-import { describeError } from "../text/errors";
+import { describeDeviceProblem } from "../text/errors";
 import { plural, t } from "../text/language";
 import { rich } from "../text/rich";
 import { receivings, sendings } from "../transfer/state";
@@ -42,7 +42,7 @@ export function DeviceBanner() {
         </div>
       ))}
       {transferring && <TransferBanners />}
-      {approved && problem && <Dismissible name="encryption" cases={[problem]} text={describeError({ message: problem })}>{showDevices}</Dismissible>}
+      {approved && problem && <Dismissible name="encryption" cases={[problem]} text={describeDeviceProblem(problem)}>{showDevices}</Dismissible>}
       {replaced && (
         <Dismissible name="certificate" cases={[replaced.time]} text={t("Someone with access to your account replaced this device's certificate. The device has put it back. Unlink devices that you do not know, and change your password.")}>
           {showDevices}

@@ -9,7 +9,7 @@ import { appUrl, site } from "../site";
 import { chatOf, isChannel } from "../state/chats";
 import { nameOf } from "../state/people";
 import { client, may, me, requireConnection } from "../state/session";
-import { describeError } from "../text/errors";
+import { describeDeviceProblem, describeError } from "../text/errors";
 import { formatMoment } from "../text/format";
 import { isolate, plural, t } from "../text/language";
 import { rich } from "../text/rich";
@@ -64,7 +64,7 @@ export function ThisDevice({ help = false }: { help?: boolean }) {
       ) : (
         <>
           <p>{t("Until you approve it, this device cannot read or send encrypted messages. Open {app} on a device that you already use, and check that it shows this code:", { app: site.name })}</p>
-          {code ? <p class="code">{code}</p> : <p class="error-text">{problem ? describeError({ message: problem }) : t("The code needs a connection to the server.")}</p>}
+          {code ? <p class="code">{code}</p> : <p class="error-text">{problem ? describeDeviceProblem(problem) : t("The code needs a connection to the server.")}</p>}
           <p class="hint">{t("In the web app, choose Review. In the terminal, type /approve and the code.")}</p>
           {link && (
             <>
@@ -141,7 +141,7 @@ function whyPlain(chat: string): string {
   const problem = deviceStatus.value?.problem;
   if (isChannel(chat)) return t("Channels are never encrypted.");
   if (!may("encrypt")) return describeError({ reason: "encrypt" });
-  if (problem) return describeError({ message: problem });
+  if (problem) return describeDeviceProblem(problem);
   if (chatOf(chat)?.group?.memberCount === 1) return t("The group becomes encrypted with its first message or its next member, unless that is a bot.");
   return isGroup(chat)
     ? t("A member has no keys: a bot, or a user whose apps do not encrypt. The chat becomes encrypted when that changes.")

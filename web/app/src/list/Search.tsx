@@ -5,7 +5,7 @@ import { onChange } from "../history/database";
 import { SearchIndex } from "../history/searchIndex";
 import { searchText } from "../text/searchText";
 import { chatList, chatSearchText, chatTitle } from "../state/chats";
-import { closePanel, openChat } from "../state/navigation";
+import { closePanel, openChat, searchHit } from "../state/navigation";
 import { noteHistoryOff, patiently, unknownHits } from "../state/past";
 import { mentionName, nameOf } from "../state/people";
 import { client, me, online, serverHistory } from "../state/session";
@@ -141,6 +141,7 @@ function Hits({ messages, query, note, inChat }: { messages: Message[]; query: s
   const open = (message: Message) => {
     // In a narrow window the results cover the conversation.
     if (inChat && !document.querySelector<HTMLElement>(".conversation")?.offsetParent) closePanel("details");
+    searchHit.value = { id: message.id, word };
     openChat(message.chat, message.id);
   };
   return (

@@ -3,13 +3,13 @@ import { useEffect } from "preact/hooks";
 import { deviceStatus } from "../encryption/state";
 import { Pending, useLoad } from "../panels/parts";
 import { client, requireConnection } from "../state/session";
-import { describeError } from "../text/errors";
 import { formatMoment, formatSize } from "../text/format";
 import { plural, t } from "../text/language";
 import { confirm, Dialog } from "../ui/Dialog";
 import { attempt, toast } from "../ui/toast";
 import { askForKey } from "./beginRestore";
 import { MakeKey } from "./create";
+import { describeVaultProblem } from "./problem";
 import { keyUnsaved, refreshVault, vault } from "./state";
 
 export function RecoverySettings() {
@@ -35,7 +35,7 @@ function Vault({ status }: { status: VaultStatus }) {
       <p>{t("A recovery key brings back your chats, their files and your safety number if you lose all devices, or log out of the only one. Your devices keep them in an encrypted backup, which the server cannot read.")}</p>
       {active ? <Facts status={status} /> : <p>{exists ? t("You have a backup, but this device cannot open it, and saves nothing in it.") : t("You have no recovery key.")}</p>}
       {exists && keyUnsaved.value && <p class="error-text">{t("You have not confirmed that you saved the key. If you do not have it, replace it.")}</p>}
-      {problem && <p class="error-text" role="alert">{describeError({ message: problem })}</p>}
+      {problem && <p class="error-text" role="alert">{describeVaultProblem(problem)}</p>}
       {offline && <p class="hint">{t("The server did not answer, so this may be out of date.")}</p>}
       {deviceStatus.value?.approved ? <MakeKey exists={exists} /> : <p class="hint">{t("Only an approved device can make a key.")}</p>}
       {exists && (

@@ -66,7 +66,16 @@ export const refreshVault = coalesce(async () => {
   pollMs = Math.min(2 * pollMs, slowPollMs);
 });
 
+/** The warning about a lost device ends when no device from before the recovery is linked. */
+async function checkLostDevices(): Promise<void> {
+  const recoveredAt = Number(recoveredBesideOthers.peek());
+  const devices = recoveredAt ? await client().account.devices().catch(() => undefined) : undefined;
+  if (devices?.every(({ current, linkedAt }) => current || linkedAt > recoveredAt)) recoveredBesideOthers.value = "";
+}
+
 export function startRecovery(): void {
+  client().on("devices", () => void checkLostDevices());
+  afterConnecting(() => void checkLostDevices());
   client().on("vault", () => void refreshVault());
   const refresh = () => {
     pollMs = 1000;

@@ -13,6 +13,9 @@ export const openChatId = signal(chatIn(route.value));
 /** The message that the open conversation should scroll to. */
 export const wantedMessage = signal<string | undefined>(undefined);
 
+/** The last search hit that the user has opened, and the folded word that was found in it. */
+export const searchHit = signal<{ id: string; word: string } | undefined>(undefined);
+
 /** Stacks of panels: `side` covers the list of chats, and `details` is beside the conversation. */
 export const panels = { side: signal<VNode[]>([]), details: signal<VNode[]>([]) };
 

@@ -1,13 +1,17 @@
 import { formatMoment, formatSize } from "./format";
-import { isolate, language, t } from "./language";
+import { t } from "./language";
 
 const noSpace = t("This browser has no storage space left. Free some disk space, and try again.");
 
-// The server's messages name fields and are meant for developers. These replace them where a user can act.
+const unavailable = t("The server is unavailable right now. Try again in a moment.");
+const overLimit = t("That would exceed a limit of the server.");
+
+// The messages of the server and the SDK are in English, and meant for developers. No screen shows them.
 const explanations = new Map([
   ["network", t("The server cannot be reached. Check your connection and try again.")],
   ["offline", t("You are offline. Try again when the connection is back.")],
-  ["unavailable", t("The server is unavailable right now. Try again in a moment.")],
+  ["unavailable", unavailable],
+  ["vault_unavailable", unavailable],
   ["rate_limited", t("That was too much at once. Wait a moment and try again.")],
   ["media_quota", t("You have reached today's limit for uploads.")],
   ["disk_full", t("The server has no space left for files.")],
@@ -39,6 +43,11 @@ const explanations = new Map([
   ["privacy", t("This user does not let you add them to groups. You can send them an invite link.")],
   ["strangers", t("You have written to too many new people today. Try again tomorrow.")],
   ["reports", t("You have made too many reports today. Try again tomorrow.")],
+  ["too_many_members", t("The group is full.")],
+  ["too_many_groups", overLimit],
+  ["too_many_subscriptions", overLimit],
+  ["queue_full", t("Too many messages are waiting to be sent. Try again later.")],
+  ["file_gone", t("the file is no longer available")],
   ["registration_closed", t("This server does not accept new accounts.")],
   ["outside_issuer", t("This server now uses a company login. Reload the page.")],
   ["QuotaExceededError", noSpace],
@@ -55,28 +64,39 @@ const summaries = new Map([
   ["unauthenticated", t("You are not logged in.")],
 ]);
 
-/** Puts the app's words for the SDK's terms. */
-function inPlainWords(message: string): string {
-  return message.replace(/\bvault\b/g, "backup").replace(/\baccount key\b/g, "encryption key").replace(/\bdecrypt/g, "open");
+/** The causes that have no reason of their own, by a phrase of their message. */
+export const phrases: [RegExp, string][] = [
+  [/there is no such user/, t("This account does not exist.")],
+  [/you are not a member of/, t("You are not a member of this group.")],
+];
+
+function asSentence(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1) + (/[.!?؟।]$/.test(text) ? "" : ".");
 }
 
-/** A sentence for the user about anything that was thrown, or a problem that an event carries. */
-export function describeError(error: unknown): string {
+/** A sentence in the user's language about anything that was thrown, or a problem that an event carries. */
+export function describeError(error: unknown, fallback?: string): string {
   const { reason, code, name, message } = Object(error) as Record<string, unknown>;
-  if (reason === "refused" && typeof message === "string") return message; // the operator's own words
+  const text = typeof message === "string" ? message : "";
+  if ((reason === "refused" || reason === "registration_refused") && text) return text; // the operator's own words
+  if (name === "Error" && code === undefined && text) return asSentence(text); // the app's own words
+
   if (reason === "banned" && code === "permission_denied") return t("This account is banned from the group. Only an admin can lift the ban.");
-  const banEnd = reason === "banned" && Date.parse(/ until (\S+Z)/.exec(String(message))?.[1] ?? "");
+  const banEnd = reason === "banned" && Date.parse(/ until (\S+Z)/.exec(text)?.[1] ?? "");
   if (banEnd) return t("This account is suspended. The suspension ends: {time}.", { time: formatMoment(banEnd) });
-  if (reason === "file_gone") return describeError(new Error(t("the file is no longer available")));
   for (const key of [reason, code, name]) {
     const known = typeof key === "string" && explanations.get(key);
-    if (known) return known;
+    if (known) return asSentence(known);
   }
-  if (typeof message !== "string" || message === "") return t("Something went wrong. Try again.");
-  const limit = code === "payload_too_large" && /^the file .*(?:at most|limit is) (\d+)/.exec(message)?.[1];
+
+  const limit = code === "payload_too_large" && /^the file .*(?:at most|limit is) (\d+)/.exec(text)?.[1];
   if (limit) return t("The file is too large. The limit is {size}.", { size: formatSize(Number(limit)) });
-  const text = inPlainWords(message);
-  const sentence = text.charAt(0).toUpperCase() + text.slice(1) + (/[.!?؟।]$/.test(text) ? "" : ".");
-  // What has a code comes from the server or the SDK, in English.
-  return language === "en" || typeof code !== "string" ? sentence : `${summaries.get(code) ?? t("Something went wrong. Try again.")} ${isolate(sentence)}`;
+  return phrases.find(([phrase]) => phrase.test(text))?.[1] ?? fallback ?? summaries.get(String(code)) ?? t("Something went wrong. Try again.");
+}
+
+/** Explains the `problem` in the status of this device's encryption. */
+export function describeDeviceProblem(problem: string): string {
+  const device = /^device (\d+) has another account key/.exec(problem)?.[1];
+  if (!device) return t("The server has not accepted this device's encryption keys. Ask the server's operator.");
+  return t("Device {device} has another encryption key, which your contacts may trust. Unlink that device, or reset your encryption.", { device });
 }

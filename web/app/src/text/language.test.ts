@@ -3,7 +3,6 @@ import { test } from "node:test";
 import { shorten } from "../../catalogue-plugin";
 import { allFaults, extract } from "../../catalogues";
 import { bestLocale, lookUp } from "./catalogue";
-import { describeError } from "./errors";
 import { isolate, plural, t } from "./language";
 
 await test("the user's choice comes before the browser's languages", () => {
@@ -31,9 +30,6 @@ await test("every catalogue has every text, with its placeholders and plural for
 await test("no screen says vault, account key or decrypt", () => {
   const jargon = /vault|account key|decrypt/i;
   assert.deepEqual(Object.values(extract()).map((entry) => JSON.stringify(entry)).filter((text) => jargon.test(text)), []);
-  // The SDK's problems are shown too.
-  assert.equal(describeError({ message: "the vault has no valid account key" }), "The backup has no valid encryption key.");
-  assert.doesNotMatch(describeError({ code: "internal", message: "no session decrypts the message" }), jargon);
 });
 
 await test("a built catalogue keeps only the service worker's keys in English", () => {

@@ -129,7 +129,7 @@ await test("a long text is cut by lines or characters, but not inside a link or 
   assert.equal(opening(filler + "👍".repeat(20)), filler + "👍".repeat(10));
 });
 
-await test("an error is explained by its reason, its code, or else its message", () => {
+await test("an error is explained by its reason or its code, unless the app has worded it", () => {
   assert.match(describeError({ code: "rate_limited", reason: "media_quota" }), /today's limit/);
   assert.match(describeError({ code: "network", message: "fetch failed" }), /cannot be reached/);
   assert.equal(describeError(new Error("the file is gone")), "The file is gone.");

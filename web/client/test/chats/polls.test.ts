@@ -26,14 +26,17 @@ test("a user has one vote for an option", () => {
   assert.deepEqual(choicesIn({ ...poll, multiple: false }, "3,1"), [3]);
 });
 
-test("only a large poll from the server's history may lack votes", () => {
+test("only a large poll from the server's history, or one from before an absence, may lack votes", () => {
+  const position = "0000000000020000";
   const votes = (length: number) => Array.from({ length }, (_, order) => ({ user: `u${order}`, emoji: "1", order }));
   assert.deepEqual(
     [
-      mayLackVotes({ fetched: true, reactions: votes(128) }),
-      mayLackVotes({ fetched: true, reactions: votes(127) }),
-      mayLackVotes({ reactions: votes(300) }),
+      mayLackVotes({ position, fetched: true, reactions: votes(128) }),
+      mayLackVotes({ position, fetched: true, reactions: votes(127) }),
+      mayLackVotes({ position, reactions: votes(300) }),
+      mayLackVotes({ position }, "0000000000030000"),
+      mayLackVotes({ position }, "0000000000010000"),
     ],
-    [true, false, false],
+    [true, false, false, true, false],
   );
 });

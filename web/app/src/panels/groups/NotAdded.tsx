@@ -14,7 +14,7 @@ export interface Refusal {
 
 function describeRefusal(refusal: Refusal): string {
   if (refusal.code === "not_found") return t("This account does not exist.");
-  return describeError({ ...refusal, message: t("This user cannot be added. You can send them an invite link.") });
+  return describeError(refusal, t("This user cannot be added. You can send them an invite link."));
 }
 
 export function NotAdded({ group, refusals }: { group: string; refusals: Refusal[] }) {

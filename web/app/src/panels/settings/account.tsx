@@ -1,8 +1,10 @@
 import { RookeryError, type Group, type LinkedDevice } from "@rookery/client";
 import { useEffect, useState } from "preact/hooks";
+import { deviceStatus } from "../../encryption/state";
 import { visit } from "../../login/provider";
+import { recoveredBesideOthers } from "../../recovery/state";
 import { site } from "../../site";
-import { client, forgetAccount, me } from "../../state/session";
+import { client, deleteAccount, may, me } from "../../state/session";
 import { formatMoment } from "../../text/format";
 import { t } from "../../text/language";
 import { receivings } from "../../transfer/state";
@@ -26,8 +28,11 @@ export function Devices() {
   const unlink = async (device: LinkedDevice) => {
     if (!(await confirm(t("Unlink {name}?", { name: title(device) }), unlinkWarning(device.device), t("Unlink")))) return;
     await client().account.unlink(device.device);
+    recoveredBesideOthers.value = "";
     devices.reload();
   };
+  const status = may("encrypt") ? deviceStatus.value : undefined;
+  const awaitsApproval = ({ device, current }: LinkedDevice) => (current ? status?.approved === false : status?.waiting.some((waiting) => waiting.device === device));
   return (
     <Panel title={t("Linked devices")}>
       <Pending of={devices} />
@@ -39,6 +44,7 @@ export function Devices() {
             <span class="row-text">
               <bdi>{title(device)}</bdi>
               {device.current && <span><span class="tag">{t("This device")}</span></span>}
+              {awaitsApproval(device) && <span><span class="tag">{t("Waits for approval")}</span></span>}
               {device.lastSeen && <span class="hint">{t("Last used: {time}", { time: formatMoment(device.lastSeen) })}</span>}
               <span class="hint">{t("Linked: {time}", { time: formatMoment(device.linkedAt) })}</span>
             </span>
@@ -107,12 +113,11 @@ export function DeleteAccount({ issuerToken }: { issuerToken?: string }) {
   const provider = token ? undefined : site.login;
   const submit = async (field: (name: string) => string) => {
     if (provider) return visit(provider, "delete");
-    await client().account.delete(token ? { issuerToken: token } : field("password")).catch((error: unknown) => {
+    await deleteAccount(token ? { issuerToken: token } : field("password")).catch((error: unknown) => {
       if (!token || !(error instanceof RookeryError && error.reason === "wrong_password")) throw error;
       setToken(undefined);
       throw new Error(t("That login was for another account, or has expired. Nothing was deleted."));
     });
-    await forgetAccount();
   };
   return (
     <Dialog title={t("Delete your account?")}>

@@ -14,6 +14,8 @@ import { Viewer } from "./Viewer";
 /** The server tells only a post's author who has viewed it, so each device keeps its own list. */
 const VIEWED = `${accountPrefix}viewed`;
 
+const isReadable = ({ protection }: StatusPost) => protection !== "unreadable";
+
 export function Status() {
   const posts = useLoad(() => client().statuses.list());
   const [viewed, setViewed] = useState(() => localStorage.getItem(VIEWED)?.split(" ") ?? []);
@@ -26,7 +28,7 @@ export function Status() {
       localStorage.setItem(VIEWED, ids.join(" "));
       return ids;
     });
-  const firstNew = (list: StatusPost[]) => list.findIndex(({ id }) => !viewed.includes(id));
+  const firstNew = (list: StatusPost[]) => list.findIndex((post) => isReadable(post) && !viewed.includes(post.id));
   const latest = (list: StatusPost[]) => list.at(-1)?.time ?? 0;
   const others = [...byUser].filter(([user]) => user !== me()).sort(([, a], [, b]) => latest(b) - latest(a));
   const section = (title: string, items: [string, StatusPost[]][], fresh = false) =>
@@ -56,7 +58,8 @@ export function Status() {
       <Pending of={posts} />
       {section(t("My status"), [...byUser].filter(([user]) => user === me()))}
       {section(t("New"), others.filter(([, list]) => firstNew(list) >= 0), true)}
-      {section(t("Viewed"), others.filter(([, list]) => firstNew(list) < 0))}
+      {section(t("Viewed"), others.filter(([, list]) => firstNew(list) < 0 && list.some(isReadable)))}
+      {section(t("Not readable on this device"), others.filter(([, list]) => !list.some(isReadable)))}
       {posts.value && others.length === 0 && <Empty icon="status" title={t("No posts from your contacts")}>{t("You see a user’s posts when you have added each other as contacts.")}</Empty>}
       <AudienceNotices />
     </Panel>

@@ -24,12 +24,17 @@ export async function recordGroupEvent(records: Records, event: GroupEvent, sour
 
   chat.noticedAt ??= records.serverTime();
   if (source === "live") await applyEvent(records, chat, event);
+  if (change.type === "removed" && change.users.includes(records.me)) noteOutside(chat, clock);
   chat.hidden = declinesRequest(chat, event, records.me);
 
   const position = positionAt(clock, order, by);
   const body = { type: "event", change } as const;
   const notice = { chat: chat.id, id, from: by, order, time, position, body, revision: 0 };
   await records.put(source === "live" ? notice : { ...notice, fetched: true });
+}
+
+function noteOutside(chat: Chat, clock: string): void {
+  if (clock > (chat.outsideAt ?? "")) chat.outsideAt = clock;
 }
 
 function isRepeated(stored: Message | undefined, source: Source): boolean {
@@ -77,6 +82,7 @@ function end(chat: Chat, how: Chat["ended"]): void {
 
 /** The server may have messages and timers from the time when the user was no member. */
 async function join(records: Records, chat: Chat, event: GroupEvent): Promise<void> {
+  if (chat.left) noteOutside(chat, event.clock);
   chat.left = false;
   chat.spans = undefined;
   chat.timerState = "unsure";

@@ -86,6 +86,8 @@ export interface Listing {
   ended?: "closed" | "deleted";
   /** When one of the chat's messages last failed, by the device's clock. */
   failedAt?: number;
+  /** The clock at which the user was last known to be no member. A poll from before may lack votes. */
+  outsideAt?: string;
   /** Off the list, until the next message. */
   hidden?: boolean;
   /** The user has not accepted this chat yet. For a group, it follows the mark `request`. */
