@@ -55,7 +55,7 @@ async function openDirectChat(): Promise<void> {
   await Promise.all([alice.startChat("bob", "Bob"), bob.startChat("alice", "Alice")]);
 }
 
-scenario("a newcomer registers after loading less than 175 kB", async (t) => {
+scenario("a newcomer registers after loading less than 170 kB", async (t) => {
   // The sizes of responses from a service worker are not those on the wire.
   const guest = await openGuest({ serviceWorkers: "block" });
   await guest.submitRegistration("alice", "Another Alice");
@@ -69,7 +69,7 @@ scenario("a newcomer registers after loading less than 175 kB", async (t) => {
   const total = loads.reduce((sum, { bytes }) => sum + bytes, 0);
   t.diagnostic(`first load: ${total} bytes`);
   assert.ok(loads.some(({ name, bytes }) => name.endsWith(".js") && bytes > 0), "the total includes the script");
-  assert.ok(total < 175_000, `the first load has ${total} bytes: ${JSON.stringify(loads)}`);
+  assert.ok(total < 170_000, `the first load has ${total} bytes: ${JSON.stringify(loads)}`);
 });
 
 scenario("a timer holds for a later member with a fast clock, and deleting the account names its channel", async () => {

@@ -21,7 +21,7 @@ test("languages", async (t) => {
   const button = (name: string) => page.getByRole("button", { name, exact: true });
 
   // Hindi and Arabic have the largest catalogues, of nearly the same size.
-  await t.test("a newcomer registers in the browser's language after loading less than 175 kB", async (t) => {
+  await t.test("a newcomer registers in the browser's language after loading less than 170 kB", async (t) => {
     await page.goto(node.url);
     await button("नया खाता बनाएँ").click();
     await page.getByLabel("यूज़रनेम").fill("asha");
@@ -38,7 +38,7 @@ test("languages", async (t) => {
     const total = loads.filter(({ name }) => !name.includes("/v1/")).reduce((sum, { bytes }) => sum + bytes, 0);
     t.diagnostic(`first load: ${total} bytes`);
     assert.ok(loads.some(({ name, bytes }) => name.endsWith(".json") && bytes > 0), "the total includes the catalogue");
-    assert.ok(total < 175_000, `the first load has ${total} bytes: ${JSON.stringify(loads)}`);
+    assert.ok(total < 170_000, `the first load has ${total} bytes: ${JSON.stringify(loads)}`);
   });
 
   await t.test("the user changes to Arabic, which is laid out from the right", async () => {
