@@ -125,7 +125,7 @@ test("the screens show what has happened", async (t) => {
     await ann.button("Delete account").click();
     await page.getByLabel("Password").fill(password);
     await page.getByRole("dialog").getByRole("button", { name: "Delete account" }).click();
-    await page.getByText("Your account is deleted.").waitFor();
+    await page.getByText("This account was deleted.").waitFor();
   });
 
   assert.deepEqual(ann.problems, []);
