@@ -10,17 +10,17 @@ import (
 // A closed group is an abandoned group (abandoned.go) that keeps its settings, and whose last members keep
 // their rows as readers. Readers are not in the roster, so every other rule takes them for former members.
 
-// close ends the group for writing, and frees its members' places.
-func (t *step) close(me *storepb.GroupMemberRow) (*nodepb.Answer, *nodepb.Fault) {
-	if why := t.whyNotClosable(); why != "" {
+// closeGroup ends the group for writing, and frees its members' places.
+func closeGroup(t *step, me *storepb.GroupMemberRow) (*nodepb.Answer, *nodepb.Fault) {
+	if why := whyNotClosable(t); why != "" {
 		return nil, fault.New(fault.FailedPrecondition, "", "group: %s", why)
 	}
 	t.row.Closed = true
 	t.delete("", keepHistory)
-	return t.closedView(me), nil
+	return closedView(t, me), nil
 }
 
-func (t *step) whyNotClosable() string {
+func whyNotClosable(t *step) string {
 	switch {
 	case t.channel != nil:
 		return "a channel cannot be closed; delete it instead"
@@ -42,7 +42,7 @@ func (g *group) reader(user string, account uint64) *storepb.GroupMemberRow {
 
 // closedRequest takes the requests that only a closed group has among the abandoned ones. Without an answer
 // or a fault, the answer comes later.
-func (t *step) closedRequest(ask *nodepb.Ask) (*nodepb.Answer, *nodepb.Fault) {
+func closedRequest(t *step, ask *nodepb.Ask) (*nodepb.Answer, *nodepb.Fault) {
 	if m := ask.GetUsesMedia(); m != nil {
 		return t.usesMedia(m.GetId())
 	}
@@ -53,7 +53,7 @@ func (t *step) closedRequest(ask *nodepb.Ask) (*nodepb.Answer, *nodepb.Fault) {
 
 	switch b := ask.GetGroup().GetBody().(type) {
 	case *nodepb.GroupRequest_Create, *nodepb.GroupRequest_Get, *nodepb.GroupRequest_Close:
-		return t.closedView(me), nil
+		return closedView(t, me), nil
 	case *nodepb.GroupRequest_ListMembers:
 		return t.listMembers(t.readers, b.ListMembers), nil
 	case *nodepb.GroupRequest_ReadHistory, *nodepb.GroupRequest_ReadLatest, *nodepb.GroupRequest_ClearHistory:
@@ -63,7 +63,7 @@ func (t *step) closedRequest(ask *nodepb.Ask) (*nodepb.Answer, *nodepb.Fault) {
 		"group: is closed; you can only get the group, its members and its history")
 }
 
-func (t *step) closedView(me *storepb.GroupMemberRow) *nodepb.Answer {
+func closedView(t *step, me *storepb.GroupMemberRow) *nodepb.Answer {
 	answer := t.view(me)
 	v := answer.GetGroup()
 	v.Closed, v.MemberCount = true, uint32(len(t.readers))
@@ -72,7 +72,7 @@ func (t *step) closedView(me *storepb.GroupMemberRow) *nodepb.Answer {
 }
 
 // endClosed makes a closed group a deleted one once its history is gone.
-func (t *step) endClosed() {
+func endClosed(t *step) {
 	if !t.row.GetClosed() || t.abandoned() {
 		return
 	}

@@ -188,7 +188,7 @@ func (t *step) tick() {
 	o.Lazy = true
 	t.fanout.tick(o, t.log.Last)
 	t.past().change((*history.Writer).Expire)
-	t.endClosed()
+	endClosed(t)
 	t.rewrites.expire(t)
 
 	if core.Due(t.receiptsAt, o.Ctx.Now) {
