@@ -34,13 +34,19 @@ type RecoveryOptions struct {
 	History []byte
 	// Overwrite allows the call to destroy a vault that this device cannot open. Ask the user first.
 	Overwrite bool
+	// Key is one from NewRecoveryKey. If it is empty, the call makes one.
+	Key string
 }
+
+// NewRecoveryKey returns a key that opens nothing yet. To replace a key, show this one, and pass it to
+// CreateRecoveryKey once the user has saved it. The old key works until then.
+func (c *Client) NewRecoveryKey() string { return vault.NewKey() }
 
 // CreateRecoveryKey makes the account's vault, or gives it a new key and keeps its history. The client
 // does not keep the key, so show it now. From then on, the user's approved devices keep the vault
 // current by themselves. History is uploaded soon after the call; FlushVault waits for that.
 func (c *Client) CreateRecoveryKey(ctx context.Context, o RecoveryOptions) (string, error) {
-	r, err := c.askVault(ctx, vault.Request{Action: vault.Create, History: string(o.History), Overwrite: o.Overwrite})
+	r, err := c.askVault(ctx, vault.Request{Action: vault.Create, Key: o.Key, History: string(o.History), Overwrite: o.Overwrite})
 	return r.Key, wrap("create a recovery key", err)
 }
 
@@ -104,6 +110,20 @@ func (c *Client) VaultStatus(ctx context.Context) (VaultStatus, error) {
 		status.SavedAt = time.UnixMilli(s.SavedAt)
 	}
 	return status, nil
+}
+
+// AddToVault adds the messages of a history file that the vault lacks, and does nothing without a vault.
+// Call it on each device that has messages from before the vault. FlushVault waits for the upload.
+func (c *Client) AddToVault(ctx context.Context, history []byte) error {
+	if c.cipher == nil {
+		return nil
+	}
+	return wrap("add to the vault", c.withCipher(ctx, func(*e2ee.Machine) (bool, error) {
+		if refusal := c.cipher.vault.Add(string(history)); refusal != nil {
+			return false, refusal
+		}
+		return false, nil
+	}))
 }
 
 // FlushVault saves what is pending now. It does nothing on a device that does not keep a vault.

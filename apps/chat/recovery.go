@@ -89,17 +89,30 @@ func describeVault(s client.VaultStatus, now time.Time) (rows []string) {
 	return rows
 }
 
+// historyFile returns this device's messages. It must not run on the loop.
+func (d *controller) historyFile(ctx context.Context) ([]byte, error) {
+	snapshot := make(chan []talk.Event, 1)
+	d.deliver(ctx, update{snapshot: snapshot})
+	select {
+	case events := <-snapshot:
+		return encodeHistory(events)
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+// addToVault gives the vault the messages that this device had before it.
+func (d *controller) addToVault(ctx context.Context) error {
+	file, err := d.historyFile(ctx)
+	if err != nil {
+		return err
+	}
+	return d.sdk.AddToVault(ctx, file)
+}
+
 func (r recoveryCall) create(ctx context.Context, overwrite bool) groupResult {
 	// The SDK records messages only from its call on, so the history is taken just before that.
-	snapshot := make(chan []talk.Event, 1)
-	r.deliver(ctx, update{snapshot: snapshot})
-	var events []talk.Event
-	select {
-	case events = <-snapshot:
-	case <-ctx.Done():
-		return groupResult{err: ctx.Err()}
-	}
-	file, err := encodeHistory(events)
+	file, err := r.historyFile(ctx)
 	if err != nil {
 		return groupResult{err: err}
 	}
@@ -122,6 +135,9 @@ func (r recoveryCall) restore(ctx context.Context, key string) groupResult {
 		return groupResult{err: err, retype: "/recover " + key}
 	}
 	defer r.checkApproval(ctx)
+	if err := r.addToVault(ctx); err != nil {
+		return groupResult{err: err, retype: "/recover " + key}
+	}
 	r.storing.Lock()
 	messages, damaged, err := decodeHistory(got.History)
 	if err == nil {

@@ -39,7 +39,11 @@ func (d *controller) trustEvent(ctx context.Context, e client.Event, names *grou
 		d.checkApproval(ctx)
 	case *client.VaultChanged:
 		d.checkApproval(ctx)
-		return d.apply(ctx, talk.Noted{Conversation: d.model.Me, Text: vaultNotice(e.Change), At: time.Now()})
+		notice := vaultNotice(e.Change)
+		if err := d.addToVault(ctx); err != nil {
+			notice += "; this device's earlier messages are not in the vault, and /recover KEY adds them: " + explain(err)
+		}
+		return d.apply(ctx, talk.Noted{Conversation: d.model.Me, Text: notice, At: time.Now()})
 	case *client.TrustChanged:
 		user := e.Device.User
 		note := func(text string) error {

@@ -466,7 +466,10 @@ calls:
     args:
       history: bytes?; The application's history file so far.
       overwrite: bool=; Allows destroying a vault that this device cannot open.
+      key: string=; A key from newRecoveryKey that the user has saved.
     returns: string
+  newRecoveryKey: {doc: Returns a key that opens nothing until createRecoveryKey gets it., returns: string}
+  addToVault: {doc: Adds the messages of a history file that the vault lacks., args: {history: bytes}}
   recover: {doc: Restores the account key and the history from the vault., args: {key: string}, returns: Recovered}
   vaultStatus: {doc: Returns the state of the vault., returns: VaultStatus}
   flushVault: {doc: Saves what is pending.}

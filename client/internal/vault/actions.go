@@ -25,7 +25,7 @@ func (j *job) save() {
 				j.tries = 0
 				j.begin()
 			} else {
-				j.finish(Result{})
+				j.finish(Result{Compared: m.compare(j.Compare)})
 			}
 		})
 	}

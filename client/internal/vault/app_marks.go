@@ -5,9 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
-
-	"github.com/rookery-im/rookery/client/internal/e2ee"
 )
 
 // KeepMarks adds pins, ticks and the like to the vault, if there is one. It takes the JSON array that
@@ -28,11 +25,7 @@ func parseAppMarks(array []byte) (notes []*line) {
 		if json.Unmarshal(e, &[]any{&peer, &name, &value}) != nil || value == 0 {
 			continue
 		}
-		chat := e2ee.Conversation{User: peer}
-		if strings.HasPrefix(peer, "g_") {
-			chat = e2ee.Conversation{Group: peer}
-		}
-		if l := newLine(fields{ID: fmt.Sprintf("mark:%s:%d", name, value), Conversation: chat, ReplyTo: name, Order: number(value), Note: appMark}); l != nil {
+		if l := newLine(fields{ID: fmt.Sprintf("mark:%s:%d", name, value), Conversation: conversationOf(peer), ReplyTo: name, Order: number(value), Note: appMark}); l != nil {
 			notes = append(notes, l)
 		}
 	}

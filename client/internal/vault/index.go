@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
+	"fmt"
 	"slices"
 	"sort"
 
@@ -45,6 +46,14 @@ func markLine(id identity) mark { return newMark("line", id.target, id.user) }
 func markTarget(t target) mark  { return newMark("target", t, "") }
 func markAmended(t target) mark { return newMark("amended", t, "") }
 
+// markChange names an amendment by its effect. All deletions of a message by one user have the same.
+func markChange(l *line) mark {
+	if l.role == deletion {
+		return newMark(string(deletion), l.target(), l.From.User)
+	}
+	return newMark(fmt.Sprint(l.role, " ", l.Order), l.target(), l.From.User)
+}
+
 func newIndex(all []*line) *index {
 	x := &index{}
 	var marks []mark
@@ -58,7 +67,7 @@ func newIndex(all []*line) *index {
 		if l.role == ordinary {
 			marks = append(marks, markTarget(id.target))
 		} else if l.amends() {
-			marks = append(marks, markAmended(l.target()))
+			marks = append(marks, markAmended(l.target()), markChange(l))
 		}
 		if l.isRule() {
 			x.Rules = append(x.Rules, l)

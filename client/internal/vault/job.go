@@ -1,6 +1,7 @@
 package vault
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -75,13 +76,14 @@ func (j *job) parse() *e2ee.Refusal {
 			return errMistyped
 		}
 	case Create:
-		history, ok := parseHistory([]byte(j.History))
+		history, ok := linesToAdd(j.History)
 		if !ok && j.History != "" {
 			return errBadHistory
 		}
-		j.history = slices.DeleteFunc(sorted(history), func(l *line) bool { return l.Note != "" })
-		j.history = append(j.history, headerMarks([]byte(j.History))...)
-		j.key, j.History = random(secretSize), ""
+		j.history, j.History = history, ""
+		if j.key = parseRecoveryKey(cmp.Or(j.Key, NewKey())); j.key == nil {
+			return errMistyped
+		}
 	}
 	return nil
 }

@@ -33,6 +33,9 @@ func random(size int) []byte {
 	return b
 }
 
+// NewKey returns a recovery key that opens nothing until Create gets it.
+func NewKey() string { return recoveryKey(random(secretSize)).text() }
+
 // text is the key as the user sees it.
 func (k recoveryKey) text() string {
 	sum := sha256.Sum256(k)

@@ -246,7 +246,9 @@ func (r *round) chooseKey() {
 		return
 	case j.Action == Create:
 		key = m.newKey(r.next, j.key.lock(), devices)
-		m.state.Unshown = append(m.state.Unshown[max(0, len(m.state.Unshown)-keysKept):], key.Lock.Public)
+		if j.Key == "" {
+			m.state.Unshown = append(m.state.Unshown[max(0, len(m.state.Unshown)-keysKept):], key.Lock.Public)
+		}
 		if len(j.history) > 0 {
 			r.next.Lost = 0
 		}

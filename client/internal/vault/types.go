@@ -76,8 +76,10 @@ const (
 // Request is a call of the application that needs the server.
 type Request struct {
 	Action Action
-	// Key is for Recover, as the user typed it.
+	// Key is for Recover, as the user typed it. For Create, it is one from NewKey, or empty.
 	Key string
+	// Compare is for Save, and has summaries of messages; see parseSummary.
+	Compare []string
 	// History and Overwrite are for Create.
 	History   string
 	Overwrite bool
@@ -89,6 +91,8 @@ type Result struct {
 	Key       string        `json:"key,omitempty"`
 	Recovered *Recovered    `json:"recovered,omitempty"`
 	Status    *Status       `json:"status,omitempty"`
+	// Compared has a letter for each summary in Compare. It is empty if the device keeps no vault.
+	Compared string `json:"compared,omitempty"`
 }
 
 // Recovered is the result of Recover. The SDKs document its fields.

@@ -67,6 +67,12 @@ func (d device) run(r request) response {
 		d.vault.AdoptTimer(r.Conversation, r.Timer.Seconds, r.Timer.time())
 	case "vaultMarks":
 		d.vault.KeepMarks(r.Marks)
+	case "vaultNewKey":
+		return response{Result: vault.NewKey()}
+	case "vaultEdition":
+		return response{Result: d.vault.Edition()}
+	case "vaultAdd":
+		return response{Refusal: d.vault.Add(r.Ask.History)}
 	case "vaultStart":
 		d.vault.Start(r.Ticket, r.Ask)
 	case "vaultResult":

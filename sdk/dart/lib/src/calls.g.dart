@@ -438,8 +438,17 @@ abstract class RookeryCalls {
   /// Makes the account's vault or gives it a new key. The client does not keep the key.
   /// * [history]: The application's history file so far.
   /// * [overwrite]: Allows destroying a vault that this device cannot open.
-  Future<String> createRecoveryKey({Uint8List? history, bool overwrite = false, Duration? timeout, Cancellation? cancellation}) =>
-      _session.call('createRecoveryKey', {'history': history, 'overwrite': overwrite}, (json) => asString(json), timeout: timeout, cancellation: cancellation);
+  /// * [key]: A key from newRecoveryKey that the user has saved.
+  Future<String> createRecoveryKey({Uint8List? history, bool overwrite = false, String key = '', Duration? timeout, Cancellation? cancellation}) =>
+      _session.call('createRecoveryKey', {'history': history, 'overwrite': overwrite, 'key': key}, (json) => asString(json), timeout: timeout, cancellation: cancellation);
+
+  /// Returns a key that opens nothing until createRecoveryKey gets it.
+  Future<String> newRecoveryKey({Duration? timeout, Cancellation? cancellation}) =>
+      _session.call('newRecoveryKey', {}, (json) => asString(json), timeout: timeout, cancellation: cancellation);
+
+  /// Adds the messages of a history file that the vault lacks.
+  Future<void> addToVault(Uint8List history, {Duration? timeout, Cancellation? cancellation}) =>
+      _session.call('addToVault', {'history': history}, ignore, timeout: timeout, cancellation: cancellation);
 
   /// Restores the account key and the history from the vault.
   Future<Recovered> recover(String key, {Duration? timeout, Cancellation? cancellation}) =>

@@ -636,9 +636,22 @@ public sealed class Calls {
      * Makes the account's vault or gives it a new key. The client does not keep the key.
      * @param history The application's history file so far.
      * @param overwrite Allows destroying a vault that this device cannot open.
+     * @param key A key from newRecoveryKey that the user has saved.
      */
-    public suspend fun createRecoveryKey(history: ByteArray? = null, overwrite: Boolean = false): String =
-        session.call("createRecoveryKey", Fields().with("history", history).unlessEmpty("overwrite", overwrite)) { v -> asString(v) }
+    public suspend fun createRecoveryKey(history: ByteArray? = null, overwrite: Boolean = false, key: String = ""): String =
+        session.call("createRecoveryKey", Fields().with("history", history).unlessEmpty("overwrite", overwrite).unlessEmpty("key", key)) { v -> asString(v) }
+
+    /**
+     * Returns a key that opens nothing until createRecoveryKey gets it.
+     */
+    public suspend fun newRecoveryKey(): String =
+        session.call("newRecoveryKey", Fields()) { v -> asString(v) }
+
+    /**
+     * Adds the messages of a history file that the vault lacks.
+     */
+    public suspend fun addToVault(history: ByteArray): Unit =
+        session.call("addToVault", Fields().with("history", history)) {}
 
     /**
      * Restores the account key and the history from the vault.

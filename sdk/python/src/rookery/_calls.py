@@ -1028,6 +1028,7 @@ class Calls(ABC):
         *,
         history: IO[bytes] | bytes | None = None,
         overwrite: bool = False,
+        key: str = "",
         timeout: v.Timeout = None,
     ) -> str:
         """Makes the account's vault or gives it a new key. The client does not keep the key.
@@ -1035,12 +1036,25 @@ class Calls(ABC):
         Args:
             history: The application's history file so far.
             overwrite: Allows destroying a vault that this device cannot open.
+            key: A key from newRecoveryKey that the user has saved.
         """
         answer: dict[str, str] = self._call("createRecoveryKey", {
             "history": v.encode_bytes("history", history),
             "overwrite": overwrite or None,
+            "key": key or None,
         }, timeout)
         return answer["result"]
+
+    def new_recovery_key(self, *, timeout: v.Timeout = None) -> str:
+        """Returns a key that opens nothing until createRecoveryKey gets it."""
+        answer: dict[str, str] = self._call("newRecoveryKey", {}, timeout)
+        return answer["result"]
+
+    def add_to_vault(self, history: IO[bytes] | bytes, *, timeout: v.Timeout = None) -> None:
+        """Adds the messages of a history file that the vault lacks."""
+        self._call("addToVault", {
+            "history": v.encode_bytes("history", history),
+        }, timeout)
 
     def recover(self, key: str, *, timeout: v.Timeout = None) -> m.Recovered:
         """Restores the account key and the history from the vault."""
@@ -2110,6 +2124,7 @@ class AsyncCalls(ABC):
         *,
         history: IO[bytes] | bytes | None = None,
         overwrite: bool = False,
+        key: str = "",
         timeout: v.Timeout = None,
     ) -> str:
         """Makes the account's vault or gives it a new key. The client does not keep the key.
@@ -2117,12 +2132,25 @@ class AsyncCalls(ABC):
         Args:
             history: The application's history file so far.
             overwrite: Allows destroying a vault that this device cannot open.
+            key: A key from newRecoveryKey that the user has saved.
         """
         answer: dict[str, str] = await self._call("createRecoveryKey", {
             "history": v.encode_bytes("history", history),
             "overwrite": overwrite or None,
+            "key": key or None,
         }, timeout)
         return answer["result"]
+
+    async def new_recovery_key(self, *, timeout: v.Timeout = None) -> str:
+        """Returns a key that opens nothing until createRecoveryKey gets it."""
+        answer: dict[str, str] = await self._call("newRecoveryKey", {}, timeout)
+        return answer["result"]
+
+    async def add_to_vault(self, history: IO[bytes] | bytes, *, timeout: v.Timeout = None) -> None:
+        """Adds the messages of a history file that the vault lacks."""
+        await self._call("addToVault", {
+            "history": v.encode_bytes("history", history),
+        }, timeout)
 
     async def recover(self, key: str, *, timeout: v.Timeout = None) -> m.Recovered:
         """Restores the account key and the history from the vault."""
