@@ -4516,6 +4516,7 @@ components:
         online: { type: boolean }
         lastSeen: { type: string, format: date-time }
         privacy: { $ref: "#/components/schemas/Privacy" }
+        firstDevice: { type: integer, minimum: 2, description: "Set by `GET /v1/users/{id}` if the name has had an earlier owner. Messages from lower device ids are not this account's." }
     Send:
       type: object
       additionalProperties: false
