@@ -35,7 +35,7 @@ export { resultOf } from "./indexeddb.js";
 export { get, keys } from "./store.js";
 
 // The server's state, for searches, exports, and the app's own lists of contacts and blocks.
-export { acceptsAsContact, markAccepted, requesterOf, settleRequests } from "./chats/requests.js";
+export { acceptsAsContact, markAccepted, markKnown, requesterOf, settleRequests } from "./chats/requests.js";
 export { fetchedMessage, type Side } from "./chats/rules/pages.js";
 export { refreshGroup } from "./chats/sync/groups.js";
 export { hasMoreOnServer, hasPast, noteHistoryOff, reach } from "./chats/sync/past.js";
@@ -48,7 +48,7 @@ export { typingOf } from "./chats/typing.js";
 export { completeImport, exported, importMessages, otherTimers } from "./chats/histories.js";
 export { inTurn } from "./chats/start.js";
 export { markSharer } from "./chats/sync/marks.js";
-export { keepOnServer, pointTo, storedHistory, uploadExpiredFiles, withoutLocation } from "./chats/vault.js";
+export { compareWithVault, fillVault, keepOnServer, pointTo, storedHistory, uploadExpiredFiles, withoutLocation } from "./chats/vault.js";
 export { historyLine } from "./history.js";
 
 // Files. Only code that is loaded on demand may use `removeLocation` and `canReadCanvas`.

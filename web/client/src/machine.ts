@@ -78,6 +78,7 @@ export interface VaultAsk {
   key?: string;
   history?: string;
   overwrite?: boolean;
+  compare?: string[];
 }
 
 /** A result has only the field of its action. */
@@ -85,6 +86,7 @@ export interface VaultOutcome {
   key: string;
   recovered: Recovered;
   status: VaultStatus;
+  compared?: string;
 }
 
 export interface VaultAnswer {
@@ -97,6 +99,9 @@ export interface VaultAnswer {
 /** The operations of client/internal/e2ee/wasm/vault.go. */
 interface VaultOperations {
   vaultStart: [{ ticket: string; ask: VaultAsk }, undefined];
+  vaultNewKey: [object, string];
+  vaultEdition: [object, string];
+  vaultAdd: [{ ask: { history: string } }, undefined];
   vaultResult: [{ ticket: string }, VaultOutcome];
   vaultCancel: [{ ticket: string }, undefined];
   vaultAnswer: [{ call: number; answer: VaultAnswer }, undefined];

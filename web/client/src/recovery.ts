@@ -9,7 +9,7 @@ import { invalid, problemOf } from "./errors.js";
 import { checkName, newId } from "./ids.js";
 import type { Login } from "./login.js";
 import type { VaultAnswer, VaultAsk, VaultCall, VaultOutcome } from "./machine.js";
-import { vaultHistories } from "./receivers.js";
+import { vaultPorts } from "./receivers.js";
 import { download, upload } from "./transfer.js";
 import type { Conversation, GroupTimer, Recovered, VaultStatus } from "./types.js";
 
@@ -23,6 +23,23 @@ export interface RecoveryOptions extends WaitOptions {
   history?: Blob | string;
   /** Allows the call to destroy a vault that this device cannot open. Ask the user first. */
   overwrite?: boolean;
+  /** A key from `newKey`. By default, the call makes one. */
+  key?: string;
+}
+
+async function textOf(history: Blob | string): Promise<string> {
+  if (typeof history !== "string" && !(history instanceof Blob)) throw invalid("history: must be a Blob or a text");
+  return typeof history === "string" ? history : history.text();
+}
+
+/** Stops waiting at the signal, and lets the work go on. */
+function untilAborted(work: Promise<void> | undefined, signal?: AbortSignal): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const abort = () => reject(signal?.reason as Error);
+    signal?.addEventListener("abort", abort);
+    void Promise.resolve(work).then(resolve, reject).finally(() => signal?.removeEventListener("abort", abort));
+    if (signal?.aborted) abort();
+  });
 }
 
 /** Makes a call of the vault once, and never rejects. */
@@ -53,17 +70,36 @@ export class Recovery {
 
   constructor(port: CipherPort) {
     this.#port = port;
+    vaultPorts.set(this, {
+      edition: () => port.run({ op: "vaultEdition" }),
+      compare: async (compare, signal) => (await this.#ask({ action: "flush", compare }, signal)).compared,
+    });
+  }
+
+  /**
+   * Returns a key that opens nothing yet. To replace a key, show this one, and pass it to `createKey` once the
+   * user has saved it. The old key works until then.
+   */
+  newKey(): Promise<string> {
+    return this.#port.run({ op: "vaultNewKey" });
   }
 
   /**
    * Makes the account's vault, or gives it a new key and keeps its history. The client does not keep the
    * key, so show it now. `history` is uploaded soon after the call; `flush` waits for that.
    */
-  async createKey({ history, overwrite = false, signal }: RecoveryOptions = {}): Promise<string> {
-    history ??= (await vaultHistories.get(this)?.(signal)) ?? "";
-    if (typeof history !== "string" && !(history instanceof Blob)) throw invalid("history: must be a Blob or a text");
-    const text = typeof history === "string" ? history : await history.text();
-    return (await this.#ask({ action: "create", history: text, overwrite }, signal)).key;
+  async createKey({ history, overwrite = false, key = "", signal }: RecoveryOptions = {}): Promise<string> {
+    if (typeof key !== "string") throw invalid("key: must be a text");
+    history ??= (await vaultPorts.get(this)?.history?.(signal)) ?? "";
+    return (await this.#ask({ action: "create", history: await textOf(history), overwrite, key }, signal)).key;
+  }
+
+  /**
+   * Adds the messages of a history file that the vault lacks, and does nothing without a vault. Call it on each
+   * device that has messages from before the vault; `openChats` does. `flush` waits for the upload.
+   */
+  async add(history: Blob | string): Promise<void> {
+    if (this.#port.enabled) await this.#port.run({ op: "vaultAdd", ask: { history: await textOf(history) } });
   }
 
   /**
@@ -84,6 +120,7 @@ export class Recovery {
   async flush({ signal }: WaitOptions = {}): Promise<void> {
     if (!this.#port.enabled) return;
     await this.#ask({ action: "flush" }, signal);
+    await untilAborted(vaultPorts.get(this)?.fill?.(), signal);
     // The other devices may need a new data key. What is not sent in time stays in the outbox.
     await this.#port.run({ op: "flushKeys" }, AbortSignal.timeout(keysTimeout)).catch(() => undefined);
   }

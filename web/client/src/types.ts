@@ -370,6 +370,8 @@ export interface Profile extends Presence {
   /** Only the backend sets `bot` and `data`. */
   bot?: boolean;
   data?: Data;
+  /** Set if the name has had an earlier owner. Messages from lower device numbers are not this account's. */
+  firstDevice?: number;
   /** Only in this user's own profile. */
   privacy?: Privacy;
 }

@@ -191,7 +191,8 @@ export type ChatContent =
   | MessageContent
   | { type: "deleted" }
   | { type: "event"; change: GroupChange }
-  | { type: "trust"; change: "safetyNumberChanged" | "unapprovedDevice" | "certificateReplaced" }
+  /** As in a `TrustEvent`. After `nextOwner`, the account was deleted, and its name belongs to another person. */
+  | { type: "trust"; change: "safetyNumberChanged" | "unapprovedDevice" | "certificateReplaced" | "nextOwner" }
   /** This device encrypts for these users from now on, as in a `ReadersEvent`. `left` marks former members. */
   | { type: "readers"; source: "listed" | "announced" | "unannounced"; users: string[]; left?: boolean };
 

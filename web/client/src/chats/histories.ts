@@ -10,6 +10,7 @@ import { replay, replayTimers } from "./rules/replay.js";
 import type { Message } from "./rules/rows.js";
 import { restoreUnread } from "./rules/unread.js";
 import { refreshGroup } from "./sync/groups.js";
+import { checkOwner } from "./sync/owners.js";
 import { patiently } from "./tasks.js";
 
 /** New messages are stored between two transactions of this many. */
@@ -41,6 +42,7 @@ export async function importMessages(
       .slice(i, i + batchSize)
       .map((message) => ({ type: "message", message: { ...message, replaces: true } }) as const);
     await model.write((writer) => record(writer, events, "import"));
+    model.notes.set("vaultFilled", undefined);
   }
 }
 
@@ -58,5 +60,7 @@ export async function completeImport(model: Model): Promise<void> {
   for (const { id, group, last } of [...model.chats.values()]) {
     if (isGroup(id) && last && !group) await patiently(() => refreshGroup(model, id));
   }
+  // After a failure, the next sync asks again.
+  for (const chat of [...model.chats.values()]) await patiently(() => checkOwner(model, chat)).catch(() => undefined);
   await model.refresh();
 }

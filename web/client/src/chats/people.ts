@@ -6,6 +6,7 @@ import type { Model } from "./model.js";
 import { isUserId } from "./rules/kinds.js";
 import { liveByKey } from "./snapshots.js";
 import type { Notes } from "./storage/storage.js";
+import { noteFirstDevice } from "./sync/owners.js";
 import { coalesce, Listeners, perModel, roughly } from "./tasks.js";
 
 /** The pause between fetching the profiles of users who write. */
@@ -154,7 +155,8 @@ class People {
   async fetch(user: string): Promise<Person> {
     let person: Person;
     try {
-      const { name, picture, about, bot } = await this.#model.client.account.profile(user);
+      const { name, picture, about, bot, firstDevice } = await this.#model.client.account.profile(user);
+      this.#model.attempt(noteFirstDevice(this.#model, user, firstDevice));
       person = { user, name, picture, about, bot };
     } catch (error) {
       const known = this.store.get(user);

@@ -3,13 +3,17 @@ import { hasCode } from "../errors.js";
 import type { Model } from "./model.js";
 import { isChannel, isStranger } from "./rules/kinds.js";
 import { markSeen } from "./rules/unread.js";
+import { checkOwner } from "./sync/owners.js";
 import { coalesce } from "./tasks.js";
 
 const retryMs = 3000;
 
 /** Marks everything that has arrived in a chat as read. A stranger must not learn of that. */
 export async function markRead(model: Model, id: string): Promise<void> {
+  const unchecked = model.chats.get(id);
+  if (unchecked?.newDevice && model.online) await checkOwner(model, unchecked).catch(() => undefined);
   const chat = model.chats.get(id);
+  if (chat?.newDevice) return;
   if (!chat || chat.received <= chat.seen || isStranger(id, chat, model.me)) return;
   await model.update(id, (stored) => markSeen(stored, chat.received));
   // This comes second, so that it covers a placeholder that was replaced before the write.

@@ -3,7 +3,7 @@ import { isGroup } from "../ids.js";
 import type { Model } from "./model.js";
 import { markRead } from "./reading.js";
 import { isOnList, isPlaceholder, isStranger } from "./rules/kinds.js";
-import { changeMark, endRequest } from "./rules/marks.js";
+import { changeMark, endRequest, hasMark } from "./rules/marks.js";
 import type { Chat } from "./rules/rows.js";
 import { markGone } from "./rules/unread.js";
 
@@ -23,6 +23,14 @@ export async function markAccepted(model: Model, ids: string[]): Promise<void> {
     for (const id of strangers) endRequest(await writer.chat(id));
   });
   await model.refresh();
+}
+
+/** Is `markAccepted` for a list that goes by names, and so may mean a name's former owner. */
+export function markKnown(model: Model, ids: string[]): Promise<void> {
+  return markAccepted(
+    model,
+    ids.filter((id) => !hasMark(model.chats.get(id), "owner")),
+  );
 }
 
 /** A device cannot mark as read what it cannot decrypt, so there the contact list keeps the acceptance. */
@@ -46,7 +54,7 @@ export async function settleRequests(model: Model, blocked: string[], bots: stri
   const known = requests.filter((chat) => isKnown(requesterOf(chat))).map(({ id }) => id);
 
   for (const { id } of requests) if (blocked.includes(id)) await model.update(id, hide);
-  await markAccepted(model, known);
+  await markKnown(model, known);
 }
 
 /** Takes a request off the list and out of the unread counts, without a receipt. */

@@ -1,6 +1,6 @@
 // One chat behind the public API.
 import { invalid, RookeryError } from "../errors.js";
-import { isGroup, newId } from "../ids.js";
+import { newId } from "../ids.js";
 import type { Content } from "../types.js";
 import type { FileOptions, Timeline } from "./api.js";
 import type { AppSendOptions } from "./app.js";
@@ -117,7 +117,7 @@ export function openTimeline(
     async accept() {
       if (!isRequest(await model.storedChat(conversation), me)) return shown(markRead(model, conversation));
       await shown(accept(model, conversation, addContact));
-      if (isGroup(conversation)) shareMarks();
+      shareMarks();
     },
     typing,
     mute: (until) => shown(setMute(model, conversation, { until })).then(shareMarks),

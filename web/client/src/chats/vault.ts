@@ -1,17 +1,21 @@
-// Gives a new vault this device's chats, and gets them back. The client itself saves what comes later. It is loaded on demand.
+// Gives the vault this device's chats, and gets them back. The client itself saves what comes later. It is loaded on demand.
 import { RookeryError } from "../errors.js";
 import { decodeHistory, encodeHistory } from "../history.js";
-import type { Media } from "../types.js";
+import { vaultPorts } from "../receivers.js";
+import type { Media, Message as Accepted } from "../types.js";
 import type { RecoveredChats } from "./api.js";
 import { completeImport, exported, importMessages, otherTimers } from "./histories.js";
 import type { Model } from "./model.js";
-import { isFile, isImageOrVideo } from "./rules/kinds.js";
+import { isAmendment, isFile, isImageOrVideo } from "./rules/kinds.js";
 import { lastingEntries } from "./rules/marks.js";
 import { chatStart } from "./rules/positions.js";
 import type { Message, Records } from "./rules/rows.js";
 import { renew, storedFile } from "./sending/uploads.js";
 import { inTurn } from "./start.js";
 import { patiently } from "./tasks.js";
+
+/** New messages are decrypted between two additions of this many. */
+const linesAtOnce = 256;
 
 export async function recover(model: Model, key: string): Promise<RecoveredChats> {
   const { history, lost, approved } = await model.client.recovery.recover(key);
@@ -32,11 +36,62 @@ export async function historyForVault(model: Model, signal?: AbortSignal): Promi
 
 /** This device's history, and the number of its oldest messages for which a vault has no room. */
 export async function storedHistory(model: Model): Promise<{ history: string; cut: number }> {
-  const stored = await allMessages(model);
-  const messages = [...otherTimers(model, stored), ...exported(model, stored)].sort((a, b) => a.time - b.time);
+  const messages = historyOf(model, await allMessages(model));
   const history = await encodeHistory(messages, undefined, [...model.chats.values()].flatMap(lastingEntries)).text();
   const [, ...lines] = history.trimEnd().split("\n");
   return { history, cut: messages.length - lines.length };
+}
+
+function historyOf(model: Model, stored: Message[]): Accepted[] {
+  return [...otherTimers(model, stored), ...exported(model, stored)].sort((a, b) => a.time - b.time);
+}
+
+/** The lines of this device's history that the vault lacks, and those that it refuses: they were deleted from it, or have no room. */
+export async function compareWithVault(model: Model): Promise<Record<"lacking" | "refused", Accepted[]>> {
+  const lines = historyOf(model, await allMessages(model));
+  const letters = (await vaultPorts.get(model.client.recovery)?.compare(lines.map(summaryOf))) ?? "";
+  if (letters.length !== lines.length) throw new RookeryError("failed_precondition", "this device keeps no vault");
+  return { lacking: lines.filter((_, i) => letters[i] === "l"), refused: lines.filter((_, i) => letters[i] === "x") };
+}
+
+/** Passing only these keeps a comparison quick, because the encryption needs a second for each MiB. */
+function summaryOf({ conversation, from, id, replyTo, clock, order, content }: Accepted): string {
+  const role = isAmendment(content) || content.type === "timer" ? content.type : "";
+  return [conversation, from.user, isAmendment(content) ? replyTo : id, clock, order, role].join(" ");
+}
+
+/** Adds what the vault lacks, with the files that have expired on the server. */
+export function fillVault(model: Model): Promise<void> {
+  const { recovery } = model.client;
+  return model.storage.lock("vault", async () => {
+    const edition = await vaultPorts.get(recovery)?.edition();
+    model.notes.set("vaultFilled", "");
+    const { lacking } = await compareWithVault(model);
+    const lines: Accepted[] = [];
+    for (const line of lacking) if (!mayHaveEnded(model, line)) lines.push(await withFileOnServer(model, line));
+
+    for (let i = 0; i < lines.length; i += linesAtOnce)
+      await recovery.add(encodeHistory(lines.slice(i, i + linesAtOnce)));
+    // An import has removed the note, and may have brought more.
+    if (model.notes.get("vaultFilled") === "") model.notes.set("vaultFilled", edition);
+    if (lines.length > 0) await vaultPorts.get(recovery)?.compare([]);
+  });
+}
+
+/** A timer whose end this device has missed would delete the other devices' messages from the vault. */
+function mayHaveEnded(model: Model, { conversation, content }: Accepted): boolean {
+  return content.type === "timer" && content.seconds > 0 && model.chats.get(conversation)?.timerState === "unsure";
+}
+
+/** A message is worth saving even if the server refuses its file. */
+async function withFileOnServer(model: Model, line: Accepted): Promise<Accepted> {
+  const stored = "media" in line.content ? await model.message(line.conversation, line.id) : undefined;
+  const kept =
+    stored &&
+    (await keepOnServer(model, stored).catch((error: unknown) => {
+      if (!model.online || (error instanceof RookeryError && error.code === "network")) throw error;
+    }));
+  return kept && isFile(kept.body) ? { ...line, content: kept.body } : line;
 }
 
 async function allMessages(model: Model): Promise<Message[]> {

@@ -15,8 +15,12 @@ import { isGroup } from "../../ids.js";
 import type { Content, Message as Accepted } from "../../types.js";
 import type { Chat, Marks, Records } from "./rows.js";
 
-/** The last two are in the user's own conversation, and name the device that has changed a list, or asks for all marks. */
-export type Mark = "pin" | "archive" | "unread" | "request" | `star:${string}` | `lists:${number}` | `ask:${number}`;
+/** `lists` and `ask` are in the user's own conversation, and name the device that has changed a list, or asks for all marks. */
+export type Mark =
+  | ("pin" | "archive" | "unread" | "request" | "owner")
+  | `star:${string}`
+  | `audience:${"except" | "only"}`
+  | `${"lists" | "ask"}:${number}`;
 export type Entry = [chat: string, name: string, value: number];
 /** The part of a transaction that marks need. */
 type Chats = Pick<Records, "chat">;
@@ -49,9 +53,18 @@ export function beginRequest(chat: Chat, addedBy: string, time: number): void {
   raise(chat, "request", 2 * time + 1);
 }
 
+/** Makes a direct chat a request of the name's next owner. Each device derives the same value, as for a group. */
+export function beginOwnersRequest(chat: Chat, firstDevice: number): void {
+  raise(chat, "owner", 2 * firstDevice + 1);
+}
+
 /** Notes that the user has accepted a conversation, in a way that the other devices see for themselves. */
 export function endRequest(chat: Chat): void {
   if (hasMark(chat, "request")) raise(chat, "request", (chat.marks?.["request"] ?? 0) + 1);
+  if (hasMark(chat, "owner")) {
+    raise(chat, "owner", (chat.marks?.["owner"] ?? 0) + 1);
+    chat.unshared = [...new Set(chat.unshared).add("owner")];
+  }
   chat.stranger = false;
 }
 
@@ -59,7 +72,7 @@ function raise(chat: Chat, name: string, value: number): boolean {
   if (value <= (chat.marks?.[name] ?? 0)) return false;
   chat.marks = { ...chat.marks, [name]: value };
   const [kind, id = ""] = name.split(":");
-  if (kind === "request" && isGroup(chat.id)) chat.stranger = value % 2 === 1;
+  if (kind === (isGroup(chat.id) ? "request" : "owner")) chat.stranger = value % 2 === 1;
   if (kind === "star")
     chat.starred = [...(chat.starred ?? []).filter((other) => other !== id), ...(value % 2 === 1 ? [id] : [])];
   return true;

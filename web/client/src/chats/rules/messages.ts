@@ -1,9 +1,10 @@
 // The path of an arriving message: whether it is stored, what it replaces, when it disappears and whether it is unread.
+import { isGroup } from "../../ids.js";
 import type { Message as Accepted } from "../../types.js";
 import { withEarlyEdit } from "./amend.js";
 import { recordChange, recordEarlyChanges } from "./changes.js";
 import { changesOthers, isAmendment, isChannel, isPlaceholder, isSuspect, isUnknownControl } from "./kinds.js";
-import { carriesMarks, endRequest, recordMarks } from "./marks.js";
+import { carriesMarks, endRequest, hasMark, recordMarks } from "./marks.js";
 import { isMentioned } from "./mentions.js";
 import { isCiphertext, noteEncryptedSince } from "./plaintext.js";
 import { positionOf } from "./positions.js";
@@ -60,6 +61,9 @@ function noteEnvelope(chat: Chat, { source, from, order, clock, protection, cont
     oweTimer(chat, clock);
     if (from.user !== me) chat.received = Math.max(chat.received, order);
   }
+  if (from.user !== me && from.device > 0 && !isGroup(chat.id)) {
+    (source === "live" ? notePeerDevice : noteEarlierDevice)(chat, from.device, clock);
+  }
   if (!protection && isCiphertext(content)) noteEncryptedSince(chat, clock);
   if (protection === "encrypted") {
     chat.encrypted = true;
@@ -67,8 +71,22 @@ function noteEnvelope(chat: Chat, { source, from, order, clock, protection, cont
   }
 }
 
+/** A device that is new to a chat may belong to the next owner of the name. */
+function notePeerDevice(chat: Chat, device: number, clock: string): void {
+  if (device <= (chat.newDevice?.device ?? chat.peerDevice ?? 0)) return;
+  if (chat.time === 0 && chat.peerDevice === undefined && chat.stranger) chat.peerDevice = device;
+  else chat.newDevice = { device, clock: chat.newDevice?.clock ?? clock };
+}
+
+/** A history that comes late may be with a former owner. */
+function noteEarlierDevice(chat: Chat, device: number, clock: string): void {
+  if (chat.peerDevice === undefined || device >= chat.peerDevice) return;
+  chat.newDevice = { device: chat.newDevice?.device ?? chat.peerDevice, clock };
+  chat.peerDevice = device;
+}
+
 function noteContent(chat: Chat, arrival: Arrival, me: string): void {
-  if (acceptsRequest(arrival, me)) endRequest(chat);
+  if (acceptsRequest(chat, arrival, me)) endRequest(chat);
   if (arrival.from.user !== me && isMentioned(me, arrival.mentions)) {
     chat.mentioned = Math.max(chat.mentioned ?? 0, arrival.order);
   }
@@ -190,7 +208,8 @@ function mayBeMissedTimer(arrival: Arrival): boolean {
 }
 
 /** Writing accepts a chat. A device may send control messages without its user. */
-function acceptsRequest({ from, content }: Arrival, me: string): boolean {
+function acceptsRequest(chat: Chat, { from, content, source }: Arrival, me: string): boolean {
+  if (source !== "live" && hasMark(chat, "owner")) return false; // an earlier message was for the former owner
   return from.user === me && !isUnknownControl(content);
 }
 

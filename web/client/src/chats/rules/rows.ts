@@ -67,7 +67,7 @@ export interface Message {
 
 /** A chat's row has one part for each set of rules. */
 export interface Chat
-  extends Listing, Reading, Ticks, Orders, Reports, Timers, Trust, Past, Deletions, Marks, Absence, AppData {
+  extends Listing, Reading, Ticks, Orders, Reports, Timers, Trust, Owner, Past, Deletions, Marks, Absence, AppData {
   /** The other user's id, or the group's. */
   id: string;
 }
@@ -173,6 +173,14 @@ interface Trust {
   noticedAt?: number;
   /** In the user's own chat: what another device or the server last did to the vault. */
   vaultChange?: { change: VaultEvent["change"]; time: number };
+}
+
+/** Which owner of a name a direct chat is with; see sync/owners.ts. */
+interface Owner {
+  /** The highest device number that is known to be this owner's. */
+  peerDevice?: number;
+  /** The highest that has written since, and the clock of the first such message, until the server has been asked. */
+  newDevice?: { device: number; clock: string };
 }
 
 /** What the device has of the server's history; see pages.ts. */

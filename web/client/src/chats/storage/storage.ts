@@ -56,6 +56,7 @@ export interface Storage {
  * - `backfilled`, `listed`, `ticksListed`: that a step of the first sync is done;
  * - `historyGap`: that the chats are a former device's, until they have noted it;
  * - `ciphertextNoted`: that the chats of an older release have got their `encryptedSince`;
+ * - `vaultFilled`: the edition of the vault that has got these chats;
  * - `person/` and an id: that user's profile.
  */
 export type Note =
@@ -66,6 +67,7 @@ export type Note =
   | "ticksListed"
   | "historyGap"
   | "ciphertextNoted"
+  | "vaultFilled"
   | `person/${string}`;
 
 export interface Notes {

@@ -3,7 +3,7 @@ import { isGroup } from "../../ids.js";
 import type { ConversationSummary, GroupTimer, InboxItem } from "../../types.js";
 import type { Model } from "../model.js";
 import { peopleOf } from "../people.js";
-import { endRequest } from "../rules/marks.js";
+import { endRequest, hasMark } from "../rules/marks.js";
 import { recordFetched } from "../rules/pages.js";
 import { chatStart } from "../rules/positions.js";
 import { recordReceipt } from "../rules/receipts.js";
@@ -69,7 +69,7 @@ async function adoptList(records: Records, summaries: ConversationSummary[]): Pr
     await recordFetched(records, chat, [{ type: "message", message: last }]);
     // The debt is stored with the message, so the message disappears even if `complete` never runs.
     oweTimer(chat, last.clock);
-    if (accepted && chat.stranger) endRequest(chat);
+    if (accepted && chat.stranger && !hasMark(chat, "owner")) endRequest(chat);
 
     // This device must not report as read what it cannot show.
     if (plain && summary.unread > chat.unread.length) estimateUnread(chat, summary);

@@ -1,7 +1,7 @@
 // Finds out which requests are from users whom the account knows. No event says so. The web app has these lists
 // anyway, and calls `settleRequests` itself.
 import type { Model } from "../model.js";
-import { isRequest, markAccepted, requesterOf, settleRequests } from "../requests.js";
+import { isRequest, markKnown, requesterOf, settleRequests } from "../requests.js";
 import { coalesce, ignoreFinal, patiently } from "../tasks.js";
 
 const retryMs = 10_000;
@@ -34,7 +34,7 @@ async function askAbout(model: Model, users: string[]): Promise<void> {
     patiently(() => account.blocked()),
   ]);
   const accepted = listed.filter(({ accepted }) => accepted).map(({ conversation }) => conversation);
-  await markAccepted(model, [...accepted, ...known]);
+  await markKnown(model, [...accepted, ...known]);
   await settleRequests(model, blocked, []);
 
   for (const user of users.filter((user) => model.chats.get(user)?.stranger)) {

@@ -9,6 +9,7 @@ import { untoldTimer } from "../rules/timers.js";
 import { coalesce } from "../tasks.js";
 import { adoptConversations } from "./conversations.js";
 import { backfillOnce, refreshGroup, storeGroups } from "./groups.js";
+import { checkOwner } from "./owners.js";
 import { checkTimer, fetchTimers, serverMayLackTimer } from "./timers.js";
 
 const retryMs = 3000;
@@ -80,6 +81,7 @@ export class Sync {
     const model = this.#model;
     await model.refresh();
     for (const chat of [...model.chats.values()]) {
+      await checkOwner(model, chat).catch(this.#skipQuarantined);
       if (chat.timerOwed) await fetchTimers(model, chat.id, chat.timerOwed).catch(this.#skipQuarantined);
       await removeFromServer(model, chat).catch(this.#skipQuarantined);
     }
