@@ -297,15 +297,13 @@ story("a recovery key brings back Ben's chats, a photo, the waiting message and 
   await fresh.askToLogOut();
   await fresh.page.getByRole("alert").getByText("This browser cannot see what your other devices have").waitFor();
 
-  // A second tab replaces the key that the first still shows, and is closed before its own key is saved.
+  // A second tab replaces the key that the first still shows.
   await makeKey(fresh);
   const tab = await fresh.page.context().newPage();
   await tab.goto(node.url);
-  for (const name of ["Show backup", "Replace the key", "Replace"]) await tab.getByRole("button", { name, exact: true }).click();
+  await tab.getByText("You may not have saved your newest recovery key").waitFor();
+  for (const name of ["Show backup", "Replace the key", "Replace", "I have saved it"]) await tab.getByRole("button", { name, exact: true }).click();
   await fresh.page.getByRole("alert").getByText("Another tab has replaced this key").waitFor();
-  await tab.close();
-  await fresh.page.reload();
-  await fresh.page.getByText("You may not have saved your newest recovery key").waitFor();
 });
 
 /** Sends a photo that the other device stores. The result deletes it from the server, as its expiry would. */
@@ -329,7 +327,7 @@ story("Ben changes phones: all comes along through interruptions, and what does 
   await ben.storeOldTexts(annaId, 20, 50_000); // two parts
   await ben.page.reload();
   await ben.askToLogOut();
-  await waitForLoss(ben, "20 messages and 2 files");
+  await waitForLoss(ben, "2 files");
   assert.equal(await ben.page.getByText("brings them back").count(), 0);
   await ben.button("Cancel").click();
 
@@ -351,7 +349,7 @@ story("Ben changes phones: all comes along through interruptions, and what does 
   await until("the first download", () => stalled);
   await fresh.page.getByText("Copying your chats.").waitFor();
   await ben.askToLogOut();
-  await waitForLoss(ben, "20 messages and 2 files");
+  await waitForLoss(ben, "2 files");
   await waitForRequestToLook(ben, 2);
   await inspect(ben, "unfinished move");
 
@@ -437,11 +435,139 @@ story("a logout names the other device, and promises no copy there", async ({ be
   await ben.button("Make a recovery key").waitFor();
 });
 
+story("the backup gets what each device has, and a logout names what was deleted from it", async ({ ben, benId }) => {
+  const laptop = await open("desktop");
+  await laptop.logIn(benId);
+  await ben.button("Review").click();
+  await ben.button("The codes match").click();
+  await ben.page.getByText("Your other device has your chats.").waitFor();
+  const deleteForMe = async (app: AppPage, text: string) => {
+    await app.openChat("Anna");
+    await app.messageAction(text, "Delete for me");
+    await app.button("Delete").click();
+    await app.message(text).waitFor({ state: "hidden" });
+  };
+  // Both devices have one message, so a count cannot tell them apart.
+  await deleteForMe(ben, "Good morning");
+  await deleteForMe(laptop, "Morning!");
+  await ben.showList();
+  await ben.button("Your profile").click();
+  await ben.page.getByRole("button", { name: /^Recovery key/ }).click();
+  const key = await makeKey(ben);
+  await ben.button("I have saved it").click();
+  await ben.enter();
+  await ben.askToLogOut();
+  await ben.page.getByText("Your recovery key brings them back.").waitFor();
+  await laptop.page.getByText("A recovery key was made").waitFor();
+  await laptop.askToLogOut();
+  await laptop.page.getByText("Your recovery key brings them back.").waitFor();
+  await laptop.confirmLogOut();
+
+  await laptop.logIn(benId);
+  await laptop.button("Enter your recovery key").click();
+  await enterKey(laptop, key);
+  await laptop.page.getByText("Your chats are back.").waitFor();
+  await laptop.openChat("Anna");
+  await laptop.message("Good morning").waitFor();
+  assert.deepEqual(await laptop.texts(), ["Good morning", "Morning!"]);
+
+  await deleteForMe(laptop, "Morning!");
+  await laptop.askToLogOut();
+  await laptop.page.getByText("Your recovery key brings them back.").waitFor();
+  await ben.button("Log out").click();
+  await waitForLoss(ben, "1 message");
+});
+
+story("a logout erases the chats although the server fails, or cannot be reached", async ({ anna, ben }) => {
+  await anna.page.context().route("**/v1/devices/*", (route) => route.abort());
+  await anna.askToLogOut();
+  await anna.button("Log out").click();
+  await dialog(anna, "Log out without the server?").waitFor();
+  for (const app of [anna, ben]) await app.waitUntilInstalled();
+  await node.kill();
+  try {
+    await ben.reconnecting.waitFor({ state: "attached" });
+    await ben.askToLogOut();
+    await ben.button("Log out").click();
+    await dialog(ben, "Log out without the server?").getByText("stays among your linked devices").waitFor();
+    for (const app of [anna, ben]) {
+      await dialog(app, "Log out without the server?").getByRole("button", { name: "Log out" }).click();
+      await app.button("Log in").waitFor();
+      assert.equal(await app.countStored("messages"), 0);
+    }
+  } finally {
+    await node.start();
+  }
+});
+
+story("an edit outlasts a file, a post keeps its audience, and the next owner of Ben's name is a stranger", async ({ anna, ben, annaId, benId }) => {
+  await anna.messageAction("Good morning", "Edit");
+  await anna.page.getByRole("group", { name: "Editing" }).waitFor();
+  await anna.composer.fill("Good day");
+  await anna.sendFile("Document", { name: "a.txt", mimeType: "text/plain", buffer: Buffer.from("a") }, "A file");
+  assert.equal(await anna.composer.inputValue(), "Good day");
+  await anna.button("Save").click();
+  await ben.message("Good day").waitFor();
+
+  await anna.page.getByTitle("Chat details").click();
+  await anna.page.getByRole("button", { name: /^Add to contacts/ }).click();
+  await anna.page.getByRole("button", { name: /^Remove from contacts/ }).waitFor();
+  const newPost = async () => {
+    await anna.page.reload();
+    await anna.button("Status").click();
+    await anna.page.getByRole("button", { name: /^New post/ }).click();
+  };
+  const [except, leftOut] = [anna.page.getByLabel("My contacts except…"), dialog(anna, "New post").getByRole("checkbox")];
+  await newPost();
+  await except.check();
+  await leftOut.check();
+  await anna.page.getByRole("textbox", { name: "Text" }).fill("A surprise for Ben");
+  await anna.button("Post").click();
+  await anna.heading("My status").waitFor();
+  await newPost();
+  assert.deepEqual([await except.isChecked(), await leftOut.isChecked()], [true, true]);
+  await anna.page.getByLabel("Only…").check();
+  assert.equal(await leftOut.isChecked(), false);
+  await anna.leave();
+
+  await ben.close();
+  const { token } = await request("POST", "/v1/devices", { user: benId, password });
+  await request("DELETE", `/v1/users/${benId}`, { password }, token);
+  const next = await open("desktop");
+  await next.register(benId, "Ben");
+  await next.startChat(annaId, "Anna");
+  await next.say("It is me");
+  await next.waitForTick("It is me", "Sent");
+
+  await anna.enter();
+  await anna.page.goto(`${node.url}/#/chat/${benId}`);
+  const bar = anna.page.getByRole("group", { name: "Message request" });
+  await bar.getByText("This is not the person whom you knew").waitFor();
+  await anna.page.reload();
+  await anna.message("It is me").waitFor();
+  assert.match(await anna.timeline.innerText(), /A file.*now belongs to another person.*It is me/s);
+  await inspect(anna, "next owner");
+  await next.waitForTick("It is me", "Delivered");
+  await bar.getByRole("button", { name: "Accept" }).click();
+  await next.waitForTick("It is me", "Read");
+});
+
 story("a key that is made at the logout works until it is replaced, and can be deleted", async ({ ben, benId }) => {
   await ben.askToLogOut();
   const oldKey = await makeKey(ben);
   await ben.button("I have saved it").click();
   await ben.page.getByText("Your recovery key brings them back.").waitFor();
+
+  // The tab closes while it shows a replacement, so the old key must still work.
+  await ben.page.reload();
+  await ben.showList();
+  await ben.button("Your profile").click();
+  await ben.page.getByRole("button", { name: /^Recovery key/ }).click();
+  for (const name of ["Replace the key", "Replace"]) await ben.button(name).click();
+  await ben.page.locator(".recovery-key").waitFor();
+  await ben.page.reload();
+  await ben.page.getByText("Replacing your recovery key is not finished").waitFor();
+  await ben.askToLogOut();
   await ben.confirmLogOut();
 
   await ben.logIn(benId);
@@ -459,7 +585,9 @@ story("a key that is made at the logout works until it is replaced, and can be d
   await inspect(ben, "settings");
   await ben.button("Replace the key").click();
   await ben.button("Replace").click();
+  await inspect(ben, "replacement");
   await ben.button("I have saved it").click();
+  await ben.page.getByText("Your new recovery key works now.").waitFor();
   await ben.button("Restore from the backup").click();
   await enterKey(ben, oldKey);
   await ben.page.getByRole("alert").getByText("not the one for your backup").waitFor();

@@ -75,7 +75,9 @@ async function saveEdit(chat: string, id: string, text: string): Promise<void> {
   if (!message || !mayEdit(message, me())) throw new Error(t("the message that you are editing is gone"));
   if (text === "" && message.body.type === "text") throw new Error(t("a message cannot be empty. To remove it, choose Delete in its menu"));
   if (text !== textOf(message.body)) await timelineOf(chat).edit(id, text);
-  updateDraft(chat, { edit: undefined });
+  // The user may have typed on, or begun another edit.
+  const { edit } = draftOf(chat);
+  if (edit?.id === id && edit.text.trim() === text) updateDraft(chat, { edit: undefined });
 }
 
 export function Composer({ chat }: { chat: string }) {

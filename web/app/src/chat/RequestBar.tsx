@@ -1,4 +1,4 @@
-import { isGroup } from "../../../client/src/internal";
+import { hasMark, isGroup } from "../../../client/src/internal";
 import { setBlocked } from "../panels/lists";
 import { showReport } from "../panels/showReport";
 import { chatOf } from "../state/chats";
@@ -32,6 +32,7 @@ export function RequestBar({ chat }: { chat: string }) {
         </p>
       ) : (
         <p>
+          {hasMark(chatOf(chat), "owner") && <strong>{t("This is not the person whom you knew under this username.")} </strong>}
           {t("Until you accept or answer, {name} cannot call you or see that you have read this.", { name: nameOf(chat) })}{" "}
           {t("Links work once you accept.")}{" "}
           {acceptsAsContact(chat) && t("Accepting adds them to your contacts.")}

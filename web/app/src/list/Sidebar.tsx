@@ -1,6 +1,7 @@
 import { useState } from "preact/hooks";
 import { plugins } from "../plugins";
 import { RecoveryOffer, RecoveryWarning } from "../recovery/banners";
+import { leaveWithoutServer } from "../recovery/leave";
 import { host } from "../site";
 import { chatList, isStranger } from "../state/chats";
 import { connection, may, mayFindPeople, me } from "../state/session";
@@ -8,11 +9,12 @@ import { theme } from "../state/theme";
 import { t } from "../text/language";
 import { Avatar } from "../ui/Avatar";
 import { Choices } from "../ui/Choices";
-import { closeDialog, Dialog, showDialog } from "../ui/Dialog";
+import { Dialog, showDialog } from "../ui/Dialog";
 import { IconButton } from "../ui/Icon";
 import { MenuButton, moveFocus, type MenuItem } from "../ui/Menu";
 import { Empty, lazy } from "../ui/Panel";
 import { SearchBox } from "../ui/SearchBox";
+import { attempt } from "../ui/toast";
 import { filter, shownChats } from "./arrange";
 import { ChatRows } from "./ChatRows";
 import { ErasureWarning } from "./ErasureWarning";
@@ -21,7 +23,11 @@ import { NotificationOffer } from "./NotificationOffer";
 import { Requests } from "./Requests";
 
 const SearchResults = lazy(() => import("./Search").then((m) => m.SearchResults));
-const LogOut = lazy(() => import("../recovery/LogOut").then((m) => m.LogOut), closeDialog);
+
+/** The dialog's code may be out of reach, as the server is. */
+function askToLogOut(): void {
+  attempt(import("../recovery/LogOut").then(({ LogOut }) => showDialog(<LogOut />), leaveWithoutServer));
+}
 
 export function Sidebar() {
   const [query, setQuery] = useState("");
@@ -80,7 +86,7 @@ function mainMenu(): MenuItem[] {
     ...plugins.mainMenu(),
     { label: t("Theme"), icon: "moon", run: chooseTheme },
     { label: t("Keyboard shortcuts"), icon: "info", run: () => showDialog(<Shortcuts />) },
-    { label: t("Log out"), icon: "logout", danger: true, run: () => showDialog(<LogOut />) },
+    { label: t("Log out"), icon: "logout", danger: true, run: askToLogOut },
   ];
 }
 

@@ -23,6 +23,7 @@ import { closeDialog, Dialog } from "../ui/Dialog";
 import { attempt } from "../ui/toast";
 import { filesChecked, findLosses, holdersAmong, type Holder, type Losses } from "./copies";
 import { MakeKey } from "./create";
+import { leaveWithoutServer } from "./leave";
 import { keepMarks } from "./marks";
 import { keyUnsaved, refreshVault, vault } from "./state";
 
@@ -82,7 +83,7 @@ async function handOver(): Promise<Findings> {
   await bounded((options) => Promise.allSettled([encryption.flush(options), keepMarks().finally(() => recovery.flush(options))]));
   const [status, devices, own] = await Promise.all([bounded((options) => recovery.status(options)), bounded(() => account.devices()), bounded((options) => encryption.safety(me(), options))]);
   const backup = status && isCurrent(status) && !keyUnsaved.peek() ? status : undefined;
-  const losses = backup && (await findLosses(backup, time));
+  const losses = backup && (await findLosses(time, bounded));
 
   if (backup && !losses && !backup.problem) return { backupHasAll: true, holders: [] };
   if (await isEmpty()) return { holders: [] };
@@ -171,6 +172,7 @@ export function LogOut() {
     if (document.activeElement === document.body) cancel.current?.focus(); // the button that had the focus is gone
   });
   const leave = async () => {
+    if (!online.peek()) return leaveWithoutServer();
     // Messages may have arrived while the dialog was open.
     if (findings && isWorse(await check(), findings)) return reload();
     const unsentNow = await describeUnsent();
@@ -178,8 +180,9 @@ export function LogOut() {
     await plugins.beforeLogout();
     // The check can take long, and leaves out what arrives meanwhile.
     if (vault.peek()?.active) await bounded((options) => client().recovery.flush(options));
-    if (site.login && endSession && alsoAtProvider.current?.checked) await withProviderLogout(site.login, endSession, logout);
-    else await logout();
+    const provider = alsoAtProvider.current?.checked ? site.login : undefined;
+    // Whatever the server's trouble, the user must be able to take the chats off this computer.
+    await (provider && endSession ? withProviderLogout(provider, endSession, logout) : logout()).catch(leaveWithoutServer);
   };
   const start = () => {
     setLeaving(true);

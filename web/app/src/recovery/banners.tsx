@@ -9,7 +9,7 @@ import { closeDialog, showDialog } from "../ui/Dialog";
 import { lazy } from "../ui/Panel";
 import { askForKey } from "./beginRestore";
 import { RestoreProgress } from "./RestoreProgress";
-import { keyBegun, keyUnsaved, restoreUnfinished, restoring, vault } from "./state";
+import { keyBegun, keyUnsaved, replacementShown, restoreUnfinished, restoring, vault } from "./state";
 
 const RecoverySettings = lazy(() => import("./Settings").then((m) => m.RecoverySettings), closeDialog);
 
@@ -37,6 +37,11 @@ export function RecoveryBanner() {
       )}
       {keyUnsaved.value && vault.value?.exists && (
         <Dismissible name="unsaved" cases={[keyBegun.value || "unknown"]} text={t("You may not have saved your newest recovery key, and no earlier key works.")}>
+          <Action label={t("Show backup")} run={showRecovery} />
+        </Dismissible>
+      )}
+      {replacementShown.value && vault.value?.exists && (
+        <Dismissible name="replacing" cases={[replacementShown.value]} text={t("Replacing your recovery key is not finished. Keep the old key, because the new one may not work.")}>
           <Action label={t("Show backup")} run={showRecovery} />
         </Dismissible>
       )}

@@ -1,11 +1,11 @@
 // Finds out what the backup lacks, and which other devices may have the chats. Nothing tells what such a device really has.
 import { signal } from "@preact/signals";
-import type { LinkedDevice, VaultStatus } from "@rookery/client";
-import { hasCode, isChannel, isFile, isWorthKeeping } from "../../../client/src/internal";
+import type { LinkedDevice } from "@rookery/client";
+import { compareWithVault, fillVault, hasCode, isChannel, isFile, isWorthKeeping } from "../../../client/src/internal";
+import { model } from "../history/database";
 import { chatOf } from "../state/chats";
 import { patiently } from "../state/past";
 import { client } from "../state/session";
-import { exported } from "../transfer/history";
 import { eachMessage } from "../transfer/stored";
 
 /** A lost device stays linked, so one that has been away for longer is not named. */
@@ -60,25 +60,35 @@ export function holdersAmong(devices: LinkedDevice[], unapproved: number[]): Hol
 
 export type Losses = Record<"messages" | "files" | "disappearing", number>;
 
+/** The chats and ids of the messages that the backup lacks, after it has been given them for as long as `bounded` waits. */
+async function findUnsaved(bounded: Bound): Promise<Set<string>> {
+  let { lacking, refused } = await compareWithVault(model());
+  if (lacking.length > 0) {
+    await bounded(() => fillVault(model()));
+    ({ lacking, refused } = await compareWithVault(model()));
+  }
+  return new Set([...lacking, ...refused].map(({ conversation, id }) => `${conversation} ${id}`));
+}
+
+type Bound = (work: () => Promise<void>) => Promise<unknown>;
+
 /** Counts what a backup lacks that was up to date at `flushedAt`. The logout saves what is newer as its last step. */
-export async function findLosses(backup: VaultStatus, flushedAt: number): Promise<Losses | undefined> {
+export async function findLosses(flushedAt: number, bounded: Bound): Promise<Losses | undefined> {
+  const unsaved = await findUnsaved(bounded);
   const media: string[] = [];
-  let [messages, lines, disappearing] = [0, 0, 0];
+  let [messages, disappearing] = [0, 0];
   await eachMessage((message, hasFile) => {
     // Unsent messages have a warning of their own, and the server has a channel's posts and what was fetched from it.
     if (message.state || !isWorthKeeping(message) || isChannel(chatOf(message.chat))) return;
     if (message.expiresAt) {
       disappearing++;
     } else if (message.time <= flushedAt) {
-      messages++;
-      lines += exported([message]).length;
+      if (unsaved.has(`${message.chat} ${message.id}`)) messages++;
       if (hasFile && isFile(message.body)) media.push(message.body.media.id);
     }
   });
 
   const saved = await filesInVault(media);
   const files = media.filter((id) => !saved.has(id)).length;
-  // The vault tells only how many messages and changes it has. It lacks some if it is full, or was made on a device with fewer.
-  const unsaved = Math.min(messages, Math.max(backup.dropped, lines - backup.messages));
-  return unsaved + files + disappearing > 0 ? { messages: unsaved, files, disappearing } : undefined;
+  return messages + files + disappearing > 0 ? { messages, files, disappearing } : undefined;
 }

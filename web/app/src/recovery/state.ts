@@ -38,6 +38,9 @@ export const recoveredBesideOthers = storedText("recoveredBesideOthers");
 /** A key was made here, and the user has not said that it is saved. */
 export const keyUnsaved = storedFlag("keyUnsaved");
 
+/** When a tab last showed a key that is to replace the present one, until the replacement is done. */
+export const replacementShown = storedText("replacementShown");
+
 /** A recovery has begun here, and its history is not imported yet. */
 export const restoreUnfinished = storedFlag("restoreUnfinished");
 

@@ -37,11 +37,11 @@ export function updateDraft(chat: string, change: Partial<Draft>): void {
 
 /**
  * Empties the composer at once, but keeps the stored draft until `send` reports that the message is saved. A reload
- * then finds either the draft or the message. A failure before that restores the draft.
+ * then finds either the draft or the message. A failure before that restores the draft. An edit in progress stays.
  */
 export async function sendDraft(chat: string, send: (draft: Draft, onSaved: () => void) => Promise<unknown>): Promise<void> {
-  const draft = drafts(chat).peek();
-  drafts(chat).value = { text: "" };
+  const { edit, ...draft } = drafts(chat).peek();
+  drafts(chat).value = { text: "", edit };
   let saved = false;
   const onSaved = () => {
     saved = true;

@@ -1,12 +1,11 @@
 // Message requests, with the app's lists of contacts and blocks.
 import { computed, effect, untracked } from "@preact/signals";
-import { isGroup } from "../../../client/src/internal";
 import * as rules from "../../../client/src/internal";
 import { model } from "../history/database";
 import { accepted, blocked, contacts, refreshLists } from "../panels/lists";
 import { scoped } from "../site";
 import { attempt } from "../ui/toast";
-import { chatList, chatOf, isStranger, markAccepted, parts, timelineOf } from "./chats";
+import { chatList, chatOf, isStranger, parts, timelineOf } from "./chats";
 import { coalesce } from "./keyed";
 import { publishMarks } from "./marks";
 import { profileOf } from "./people";
@@ -27,7 +26,7 @@ export const acceptsAsContact = (user: string) => rules.acceptsAsContact(chatOf(
 
 export async function accept(chat: string): Promise<void> {
   await timelineOf(chat).accept();
-  if (isGroup(chat)) publishMarks();
+  publishMarks();
 }
 
 /** Asks whether another device or the backend has accepted a stranger, or made one a contact. */
@@ -49,7 +48,7 @@ async function hidePresence(): Promise<void> {
 export function startRequests(): void {
   effect(() => {
     const known = [...contacts.value, ...accepted.value];
-    untracked(() => attempt(markAccepted(known)));
+    untracked(() => attempt(rules.markKnown(model(), known)));
   });
   let count = requests.peek().length;
   effect(() => {

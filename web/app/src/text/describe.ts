@@ -56,6 +56,7 @@ export function describeMessage({ chat, id, body, from, protection, removed, edi
     case "readers":
       return chat === statusAudience ? describeAudience(body, names) : describeReaders(body, from, names);
     case "trust":
+      if (body.change === "nextOwner") return t("The earlier account was deleted. The username {user} now belongs to another person", { user: from });
       if (body.change === "certificateReplaced") {
         return from === names.me ? t("Someone with access to your account replaced a device's certificate") : t("Someone with access to the account of {name} replaced a device's certificate", { name: names.nameOf(from) });
       }

@@ -9,7 +9,7 @@ import { closeDialog, Dialog } from "../../ui/Dialog";
 import { Spinner } from "../../ui/Panel";
 import { contacts, refreshLists } from "../lists";
 import { Choices, FileButton, Form, LongList, Person, useLoad } from "../parts";
-import { UnannouncedContacts } from "./audience";
+import { keepAudience, lastAudience, lastChosen, UnannouncedContacts, type Audience } from "./audience";
 import { acceptFile, isVideo, uploadFile } from "./file";
 
 export function NewPost({ posted }: { posted: () => void }) {
@@ -18,8 +18,13 @@ export function NewPost({ posted }: { posted: () => void }) {
   const [refusal, setRefusal] = useState("");
   const [text, setText] = useState("");
   const [progress, setProgress] = useState<number>();
-  const [audience, setAudience] = useState<"all" | "except" | "only">("all");
-  const [chosen, setChosen] = useState<string[]>([]);
+  const [audience, setAudience] = useState(lastAudience);
+  const [chosen, setChosen] = useState(() => lastChosen(audience));
+  const offered = lastChosen(audience);
+  const switchTo = (next: Audience) => {
+    setAudience(next);
+    setChosen(lastChosen(next));
+  };
   const url = useObjectUrl(file);
   const video = file && isVideo(file);
   const unannounced = useLoad(() => client().encryption.unannouncedContacts());
@@ -67,6 +72,7 @@ export function NewPost({ posted }: { posted: () => void }) {
       throw new Error(t("Nothing was posted. Check the contacts above, and post again."));
     }
     if (plain) await client().encryption.allowPlaintext();
+    await keepAudience(audience, chosen);
     await client().statuses.post(content, audience === "all" || chosen.length === 0 ? {} : { [audience]: chosen });
     closeDialog();
     posted();
@@ -89,7 +95,7 @@ export function NewPost({ posted }: { posted: () => void }) {
         {contacts.value.length === 0 ? (
           <p class="hint">{t("No one sees your posts until you add contacts.")}</p>
         ) : (
-          <Choices legend={t("Who can see it")} value={audience} choose={setAudience} options={{ all: t("My contacts"), except: t("My contacts except…"), only: t("Only…") }} />
+          <Choices legend={t("Who can see it")} value={audience} choose={switchTo} options={{ all: t("My contacts"), except: t("My contacts except…"), only: t("Only…") }} />
         )}
         <LongList
           label={t("Contacts")} items={audience === "all" ? [] : contacts.value}
@@ -97,7 +103,7 @@ export function NewPost({ posted }: { posted: () => void }) {
             <li key={user}>
               <label class="row choice">
                 <Person user={user} />
-                <input type="checkbox" checked={chosen.includes(user)} onChange={() => setChosen(chosen.includes(user) ? chosen.filter((other) => other !== user) : [...chosen, user])} />
+                <input type="checkbox" defaultChecked={offered.includes(user)} checked={chosen.includes(user)} onChange={() => setChosen(chosen.includes(user) ? chosen.filter((other) => other !== user) : [...chosen, user])} />
               </label>
             </li>
           )}

@@ -1,10 +1,12 @@
 // Who can read the user's status posts.
 import { useEffect } from "preact/hooks";
-import { isQuiet, statusAudience } from "../../../../client/src/internal";
-import { onChange } from "../../history/database";
+import { changeMark, hasMark, isQuiet, statusAudience } from "../../../../client/src/internal";
+import { onChange, write } from "../../history/database";
 import { messagesFrom, positionBefore } from "../../history/queries";
-import { summaryOf } from "../../state/chats";
+import { chatOf, everyChat, summaryOf } from "../../state/chats";
+import { publishMarks } from "../../state/marks";
 import { nameOf } from "../../state/people";
+import { me } from "../../state/session";
 import { formatWhen } from "../../text/format";
 import { t } from "../../text/language";
 import { attempt } from "../../ui/toast";
@@ -12,6 +14,33 @@ import { setContact } from "../lists";
 import { LongList, Person, useLoad } from "../parts";
 
 const maxNotices = 200;
+
+export type Audience = "all" | "except" | "only";
+const limited = ["only", "except"] as const;
+
+/** The last post's audience. Marks carry it to the user's other devices: the kind in the user's own chat, and the list in the contacts' chats. */
+export function lastAudience(): Audience {
+  return limited.find((kind) => hasMark(chatOf(me()), `audience:${kind}`)) ?? "all";
+}
+
+/** Each kind has its own list, so that those who were left out do not become the only readers. */
+export function lastChosen(audience: Audience): string[] {
+  if (audience === "all") return [];
+  return everyChat().filter((chat) => chat.id !== me() && hasMark(chat, `audience:${audience}`)).map(({ id }) => id);
+}
+
+export async function keepAudience(audience: Audience, chosen: string[]): Promise<void> {
+  const listed = [...lastChosen(audience), ...chosen];
+  await write(async (writer) => {
+    const set = async (id: string, kind: (typeof limited)[number], on: boolean) => {
+      const chat = await writer.chat(id);
+      if (hasMark(chat, `audience:${kind}`) !== on) changeMark(chat, `audience:${kind}`, on, writer.serverTime());
+    };
+    if (audience !== "all") for (const user of listed) await set(user, audience, chosen.includes(user));
+    for (const kind of limited) await set(me(), kind, kind === audience);
+  });
+  publishMarks();
+}
 
 /** The changes of the audience, warnings first and then the newest. */
 export function AudienceNotices() {

@@ -15,7 +15,10 @@ import { isGroup } from "../../ids.js";
 import type { Content, Message as Accepted } from "../../types.js";
 import type { Chat, Marks, Records } from "./rows.js";
 
-/** `lists` and `ask` are in the user's own conversation, and name the device that has changed a list, or asks for all marks. */
+/**
+ * `audience` is the kind of the last status post's audience in the user's own conversation, and a place on that kind's list in a
+ * contact's. `lists` and `ask` are in the user's own, and name the device that has changed a list, or asks for all marks.
+ */
 export type Mark =
   | ("pin" | "archive" | "unread" | "request" | "owner")
   | `star:${string}`
