@@ -96,6 +96,9 @@ func usage() string {
 }
 
 func main() {
+	if runsNode(os.Args[1:]) {
+		preferChaCha20()
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
 	defer stop()
 	os.Exit(run(ctx, os.Args[1:], streams{os.Stdin, os.Stdout, os.Stderr}))

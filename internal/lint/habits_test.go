@@ -28,8 +28,8 @@ var banned = []struct {
 		return under(s.dir, "persistence/store") && s.dir != "persistence/store/internal/unofficial" && isLibrary(s)
 	}, "only internal/unofficial reads Badger's private fields, because it checks the version first"},
 	{"unsafe", func(s *source) bool {
-		return !under(s.dir, "transport", "persistence", "internal/simsock") && isLibrary(s)
-	}, "only code that talks to the kernel has a reason"},
+		return !under(s.dir, "transport", "persistence", "internal/simsock") && isLibrary(s) && s.path != "cmd/rookery/suites.go"
+	}, "only code that talks to the kernel, or links to Go's order of TLS suites, has a reason"},
 }
 
 // calls that are banned, by import path and name.
@@ -205,8 +205,9 @@ func TestHabits(t *testing.T) {
 			t.Error(fault)
 		}
 		// Simulated descriptors belong to the whole process, as those of the kernel do. So does the
-		// switch for cheap hashes, because a field of node.Config would be public.
-		if !s.generated && !s.test && !under(s.dir, "internal/simsock", "internal/cheaphash") {
+		// switch for cheap hashes, because a field of node.Config would be public, and Go's order of TLS suites.
+		isOfProcess := under(s.dir, "internal/simsock", "internal/cheaphash") || s.path == "cmd/rookery/suites.go"
+		if !s.generated && !s.test && !isOfProcess {
 			packages[s.dir+" "+s.ast.Name.Name] = append(packages[s.dir+" "+s.ast.Name.Name], s)
 		}
 	}
