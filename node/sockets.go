@@ -44,6 +44,9 @@ func (s sockets) Ping(conn uint64, data []byte) { s.conns.Ping(conns.ID(route.Lo
 // PostponePing implements session.Pinger.
 func (s sockets) PostponePing(conn uint64) { s.conns.PostponePing(conns.ID(route.LocalID(conn))) }
 
+// Note implements session.Pinger.
+func (s sockets) Note(conn uint64) *uint32 { return s.conns.Note(conns.ID(route.LocalID(conn))) }
+
 func (s sockets) Read(conn uint64, r session.Reading) {
 	switch {
 	case route.IsStream(conn): // a stream has no input

@@ -45,16 +45,16 @@ func (c *Conns) countDiscarded(id ID, r *record, bytes int) (released bool) {
 	return true
 }
 
-func (c *Conns) messageLimit(r *record) int {
+func (r *record) messageLimit(cfg *Config) int {
 	switch {
 	case r.state != open: // only a close frame matters now, so long messages are not assembled
-		return c.cfg.Greeting
+		return cfg.Greeting
 	case r.flags&isEcho != 0:
-		return c.cfg.EchoMessage
+		return cfg.EchoMessage
 	case r.flags&isAuthenticated == 0:
-		return c.cfg.Greeting
+		return cfg.Greeting
 	}
-	return c.cfg.Message
+	return cfg.Message
 }
 
 // parse dispatches each whole message or control frame in b, and buffers what is left. All connections
@@ -67,10 +67,10 @@ func (c *Conns) parse(id ID, r *record, b []byte) {
 	c.asm.Overhead = 0
 	for {
 		if r.paused() {
-			r.parser.Next(nil, &c.asm, c.messageLimit(r)) // releases the last message's bytes
+			r.parser.Next(nil, &c.asm, r.messageLimit(&c.cfg)) // releases the last message's bytes
 			break
 		}
-		ev, n := r.parser.Next(b, &c.asm, c.messageLimit(r)) // a hello raises the limit
+		ev, n := r.parser.Next(b, &c.asm, r.messageLimit(&c.cfg)) // a hello raises the limit
 		b = b[n:]
 		if ev.Kind == ws.None {
 			break

@@ -30,6 +30,15 @@ func (c *Conns) PostponePing(id ID) {
 	}
 }
 
+// Note returns a number that an open connection keeps for the handler, or nil. The number begins as 0,
+// and the pointer is valid until the next call of Conns.
+func (c *Conns) Note(id ID) *uint32 {
+	if r := c.table.findOpen(id); r != nil {
+		return &r.note
+	}
+	return nil
+}
+
 func (c *Conns) gotPong(id ID, r *record, data []byte) {
 	if len(data) == 0 || r.state != open || r.flags&isEcho != 0 {
 		return

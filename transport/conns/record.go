@@ -92,6 +92,7 @@ type record struct {
 	end        tick             // the node's deadline; while closing, the end of the linger
 	input      uint32           // index into inputs.all, plus one
 	ticket     admission.Ticket // zero once authenticated
+	note       uint32           // see Conns.Note
 	endCode    uint16
 	state      state
 	flags      recordFlags

@@ -54,7 +54,7 @@ func (r *record) awaitsInput(f closeInfo) bool {
 // readIfOverdue reads a connection out of turn, if its unread input may save it from being closed. It reads at most
 // about one message, so a client cannot stay by flooding.
 func (c *Conns) readIfOverdue(id ID, r *record) {
-	for left := c.messageLimit(r); left >= 0 && r.state == open && r.awaitsInput(c.overdue(r)); {
+	for left := r.messageLimit(&c.cfg); left >= 0 && r.state == open && r.awaitsInput(c.overdue(r)); {
 		n := c.backend(id).ReadNow(id)
 		if n == 0 {
 			return

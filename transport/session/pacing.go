@@ -14,6 +14,8 @@ type Pinger interface {
 	Ping(conn uint64, data []byte)
 	// PostponePing skips the heartbeat's next ping, because the client has sent its own.
 	PostponePing(conn uint64)
+	// Note returns a number that the connection keeps for its session, or nil.
+	Note(conn uint64) *uint32
 }
 
 // pacer holds entries back while a client has more to receive than its link carries in

@@ -22,6 +22,7 @@ type link struct {
 	pongs  []duePong
 
 	postponed int // pings of the heartbeat
+	note      uint32
 }
 
 type duePong struct {
@@ -44,6 +45,8 @@ func (l *link) Ping(conn uint64, data []byte) {
 }
 
 func (l *link) PostponePing(uint64) { l.postponed++ }
+
+func (l *link) Note(uint64) *uint32 { return &l.note }
 
 // drain pushes n messages at once, and answers the session's pulls until it has written them all.
 func (l *link) drain(n uint64, payload int) {

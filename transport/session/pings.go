@@ -27,10 +27,31 @@ func (p *pings) heartbeatOf(conn uint64, enc frames.Encoding, message []byte) (r
 	if !isPing {
 		return nil, 0
 	}
-	if r = p.g.table.hibernated.record(conn); r == nil || r.enc != enc || r.pinged == p.period() {
+	if r = p.recordOf(conn); r == nil || r.enc != enc || r.pinged == p.period() {
 		return nil, 0
 	}
 	return r, ref
+}
+
+// recordOf returns the record of a hibernated session, or nil. The connection notes the record's number,
+// because with a million sessions the index took a tenth of the node's CPU, in cache misses.
+func (p *pings) recordOf(conn uint64) *hibernated {
+	var note *uint32
+	if pinger := p.g.pacer.pinger; pinger != nil {
+		note = pinger.Note(conn)
+	}
+	set := p.g.table.hibernated
+	if note == nil {
+		return set.record(conn)
+	}
+
+	if *note == 0 || set.records.At(*note).conn != conn { // the session has been awake since
+		*note = set.find(conn)
+	}
+	if *note == 0 {
+		return nil
+	}
+	return set.records.At(*note)
 }
 
 func (p *pings) answerHibernated(r *hibernated, ref uint32) {

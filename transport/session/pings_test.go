@@ -27,6 +27,29 @@ func TestHeartbeatLeavesTheSessionHibernated(t *testing.T) {
 	}
 }
 
+// While a session is awake, another may take its record. The connection's note must not lead a heartbeat to that record.
+func TestHeartbeatIgnoresAnOutdatedNote(t *testing.T) {
+	g, pinger := attachMany(t, 0), &link{}
+	g.pacer.pinger = pinger
+	set := g.table.hibernated
+	set.add(&session{conn: 7, user: "alice"})
+	if r := g.pings.recordOf(7); r == nil || pinger.note != set.find(7) {
+		t.Fatalf("the record is %v, and the note %d", r, pinger.note)
+	}
+
+	alice := set.take(pinger.note)
+	set.add(&session{conn: 8, user: "bob"})
+	set.add(alice)
+	if r := g.pings.recordOf(7); r == nil || set.user(r) != "alice" {
+		t.Errorf("Alice's heartbeat has found %+v", r)
+	}
+
+	set.take(set.find(7))
+	if r := g.pings.recordOf(7); r != nil {
+		t.Errorf("a session that has ended has the record %+v", r)
+	}
+}
+
 // Garbage from heartbeats would keep the collector running on an idle node.
 func TestHeartbeatAllocatesNothing(t *testing.T) {
 	for _, enc := range []frames.Encoding{frames.JSON, frames.Protobuf} {
