@@ -23,7 +23,7 @@
 //	s.Thaw(f, err)        loop: frozen is dropped, or goes back below live
 //
 // Write works in small synced chunks and pauses between them, to leave disk and CPU to the
-// loop. Spread lengthens the pauses and Expedite ends them.
+// loop. Spread lengthens the pauses and Expedite ends them. Badger's compactions pause too (pace.go).
 //
 // Only after Thaw without an error may the log's checkpoint advance to the
 // index that was applied at Freeze. A crash before leaves Badger partly ahead

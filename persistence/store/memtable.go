@@ -58,12 +58,15 @@ func (s *Store) flushMemTableLocked(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	s.pace.isAwaited.Store(true)
 	// A crash would replay a log that a reader still holds, and its rows would reappear if
 	// their tombstones had been compacted away.
-	if err := await(ctx, "the removal of a memtable log", func() (bool, error) {
+	err = await(ctx, "the removal of a memtable log", func() (bool, error) {
 		logs, err := logNumbers(s.cfg.Dir)
 		return len(logs) > 0 && logs[0] > log, err
-	}); err != nil {
+	})
+	s.pace.isAwaited.Store(false)
+	if err != nil {
 		return err
 	}
 	return s.syncAndMark()

@@ -22,6 +22,7 @@ type Metrics struct {
 	CacheBytes     prometheus.Gauge
 	Purging        prometheus.Gauge
 	PurgeBytes     prometheus.Counter
+	Compacting     prometheus.Counter
 
 	loopGets, loopScans, workerGets, workerScans prometheus.Counter
 }
@@ -56,12 +57,13 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 		FilesSynced:    prometheus.NewCounter(counter("files_synced_total", "Files synced by checkpoints.")),
 		BadgerLog:      prometheus.NewCounterVec(counter("badger_messages_total", "Warnings and errors that Badger logged, by level."), []string{"level"}),
 		Damaged:        prometheus.NewCounter(counter("damaged_total", "Rows, tables or files found damaged.")),
+		Compacting:     prometheus.NewCounter(counter("compaction_seconds_total", "Time in which compactions built tables, without their pauses.")),
 		Purging:        gauge("erasure_running", "Stores from whose tables deleted data is being erased now."),
 		PurgeBytes:     prometheus.NewCounter(counter("erasure_written_bytes_total", "Bytes written to erase deleted data from tables.")),
 		TableBytes:     gauge("table_bytes", "Size of Badger's tables at the last maintenance run."),
 	}
 	r.MustRegister(m.OverlayBytes, m.Rows, m.Tombstones, m.Elided, m.Checkpoints, m.CheckpointTime, m.SyncTime,
-		m.FilesSynced, m.BadgerLog, m.Damaged, m.TableBytes, m.CacheBytes, m.Purging, m.PurgeBytes, reads)
+		m.FilesSynced, m.BadgerLog, m.Damaged, m.TableBytes, m.CacheBytes, m.Purging, m.PurgeBytes, m.Compacting, reads)
 	return m
 }
 

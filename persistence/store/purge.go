@@ -134,6 +134,9 @@ func (s *Store) lockWriter() error {
 }
 
 func (p *purge) run(ctx context.Context) error {
+	p.pace.purge.Store(&ctx)
+	defer p.pace.purge.Store(nil)
+
 	for {
 		// Frequent purges must not keep the compactors from ever starting.
 		if err := await(ctx, "a compaction", func() (bool, error) { return p.level0() < crowdedLevel0, p.guard.check() }); err != nil {

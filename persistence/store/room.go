@@ -89,12 +89,8 @@ func (c Config) compactorsAtOpen() int {
 // It stays below crowdedLevel0, where a purge would wait for them.
 const uncompactedLevel0 = crowdedLevel0 - 2
 
-// followRoom runs the compactors only while the disk has room for a compaction, which writes all its
-// tables before it deletes any. The caller holds writer.
-func (s *Store) followRoom() error {
-	if s.tree == nil {
-		return nil
-	}
+// compactionNeed returns the free bytes that the next compaction may take.
+func (s *Store) compactionNeed() int64 {
 	var top, total int64
 	for _, level := range s.db.Levels() {
 		if total += level.Size; level.Level == 0 || level.IsBaseLevel {
@@ -103,7 +99,16 @@ func (s *Store) followRoom() error {
 	}
 
 	// The next table may join the top levels. A compaction further down takes a few tables, for which the reserve is meant.
-	need := max(top+s.cfg.MemTableBytes, min(total, s.cfg.Reserve/2))
+	return max(top+s.cfg.MemTableBytes, min(total, s.cfg.Reserve/2))
+}
+
+// followRoom runs the compactors only while the disk has room for a compaction, which writes all its
+// tables before it deletes any. The caller holds writer.
+func (s *Store) followRoom() error {
+	if s.tree == nil {
+		return nil
+	}
+	need := s.compactionNeed()
 	if s.checkFree(0, need) == nil {
 		return s.tree.SetCompactors(compactors)
 	}

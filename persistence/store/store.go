@@ -50,6 +50,7 @@ type Store struct {
 	levels []unofficial.Level // of tree
 
 	newest atomic.Uint64 // the highest version whose writing has begun since Open
+	pace   compactionPace
 
 	// owned by the loop
 	cache    Cache
@@ -173,6 +174,7 @@ func openBadger(cfg Config, queue int) (*Store, error) {
 	guard.opened(db)
 	if tree != nil {
 		s.levels = tree.Levels
+		tree.PaceCompactions(s.paceCompaction)
 	}
 	return s, nil
 }

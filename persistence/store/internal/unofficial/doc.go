@@ -37,6 +37,9 @@
 // disk ends the process with SIGBUS, and so does the one that begins after the next start. Replacement:
 // that of trick 3. Without the trick, a node on a nearly full disk may not start.
 //
+// 7. [Tree.PaceCompactions] blocks a compaction in the hook of trick 1 that follows each table.
+// Replacement: a rate limit in Options. Without the trick, a compaction delays deliveries on a small machine.
+//
 // # Upgrading Badger
 //
 // Compare each trick with the new source, change Version, and run the tests of persistence/store.

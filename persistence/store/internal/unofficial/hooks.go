@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/dgraph-io/badger/v4"
 )
@@ -37,6 +38,7 @@ type hooks struct {
 	log         badger.Logger
 	watcher     Watcher
 	whilePaused atomic.Pointer[func()] // set during WithoutCompactions
+	pace        atomic.Pointer[func(worked time.Duration)]
 }
 
 func (h *hooks) Errorf(format string, args ...any) {
@@ -70,6 +72,9 @@ func (h *hooks) tell(format string, args []any) {
 		h.watcher.FlushFailed()
 	case tableBuilt:
 		h.watcher.Building(argument[int](args, 0), uint32(argument[uint64](args, 1)))
+		if pace := h.pace.Load(); pace != nil {
+			(*pace)(argument[time.Duration](args, 3))
+		}
 	case compactionDone, compactionFailed:
 		h.watcher.Compacted(argument[int](args, 0), format == compactionFailed)
 	}
@@ -90,6 +95,9 @@ func (t *Tree) WithoutCompactions(work func() error) error {
 	defer t.pausing.Unlock()
 	return t.pause(work)
 }
+
+// PaceCompactions has each goroutine of a compaction call pace after each table, with the time that the table took.
+func (t *Tree) PaceCompactions(pace func(worked time.Duration)) { t.hooks.pace.Store(&pace) }
 
 // SetCompactors changes the number of compactors, once the running compactions have ended.
 // During WithoutCompactions it does nothing, because the work may be waiting for the caller.
