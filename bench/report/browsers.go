@@ -12,6 +12,9 @@ type Browsers struct {
 	SimulatedSockets bool `json:"simulatedSockets"`
 
 	LoopBusy             float64 `json:"loopBusy"`
+	LoopBusyPercent      float64 `json:"loopBusyPercent"`
+	Collections          float64 `json:"collections"`
+	HeartbeatMicros      float64 `json:"heartbeatMicros,omitempty"`
 	LiveHeapBytes        float64 `json:"liveHeapBytes"`
 	MostBytesPerSession  float64 `json:"mostBytesPerSession"`
 	RefusedSends         float64 `json:"refusedSends"`
@@ -43,7 +46,8 @@ const browsersPrefix = "browsers."
 
 // zeroIsMeasured reports whether 0 is a value of a figure, and does not mean that it is left out.
 func zeroIsMeasured(name string) bool {
-	return strings.HasPrefix(name, browsersPrefix) && name != browsersPrefix+"openChatBytes" && name != browsersPrefix+"garbagePerHeartbeat"
+	figure, isOfBrowsers := strings.CutPrefix(name, browsersPrefix)
+	return isOfBrowsers && !slices.Contains([]string{"openChatBytes", "garbagePerHeartbeat", "heartbeatMicros"}, figure)
 }
 
 // figures include those that are 0, which is the aim for some, if the run has reached its last step.
@@ -56,6 +60,9 @@ func (b *Browsers) figures() []place {
 	}
 	all := []place{
 		figure("loopBusy", &b.LoopBusy, "of one loop", Lower),
+		figure("loopBusyPercent", &b.LoopBusyPercent, "%", Lower),
+		figure("collections", &b.Collections, "", Lower),
+		figure("heartbeatMicros", &b.HeartbeatMicros, "µs", Lower),
 		figure("liveHeapBytes", &b.LiveHeapBytes, "B", Lower),
 		figure("mostBytesPerSession", &b.MostBytesPerSession, "B", Lower),
 		figure("refusedSends", &b.RefusedSends, "", Lower),

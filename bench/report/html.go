@@ -46,7 +46,7 @@ func HTML(w io.Writer, r *Result) error {
 	}
 	p := page{Result: r, Verdict: "ok", Figures: Figures(r), Rows: pageRows(r.Phases), AttackRows: attackRows(r.Attacks), Commands: strings.Join(r.Command, " ")}
 	p.Bars = phaseBars(r)
-	if p.OverTime, err = timelineCharts(r.Timeline, r.Stops); err != nil {
+	if p.OverTime, err = timelineCharts(r.Timeline, r.Stops, r.Background); err != nil {
 		return err
 	}
 	if p.Charts, err = charts(r); err != nil {

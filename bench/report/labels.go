@@ -133,6 +133,9 @@ var labels = map[string]string{
 	"diskSyncMs":                  "Time to sync 4 KiB",
 
 	"browsers.loopBusy":             "Busy time of all event loops",
+	"browsers.loopBusyPercent":      "Busy share of an event loop, on average",
+	"browsers.collections":          "Garbage collections during the traffic",
+	"browsers.heartbeatMicros":      "CPU of the idle node per heartbeat",
 	"browsers.liveHeapBytes":        "Live heap after the traffic",
 	"browsers.mostBytesPerSession":  "Most anonymous memory per session",
 	"browsers.refusedSends":         "Sends refused during the traffic",

@@ -60,6 +60,7 @@ func TestPageOpensWithTheResult(t *testing.T) {
 	r := example(1)
 	r.LostConnections, r.Stops = 3, []Stop{{At: 1.5, Node: "node 2"}}
 	r.Timeline = []Moment{{At: 1, Phase: "<b>", Deliveries: 9, P50Ms: 1, P99Ms: 2}, {At: 2, Phase: "<b>", Errors: 3}, {At: 3, Phase: "b", P50Ms: 5, P99Ms: 900}}
+	r.Background = []Background{{Work: Collection, From: 2, To: 3}}
 	var b strings.Builder
 	if err := HTML(&b, r); err != nil {
 		t.Fatal(err)
@@ -67,5 +68,9 @@ func TestPageOpensWithTheResult(t *testing.T) {
 	top, _, _ := strings.Cut(b.String(), "<table")
 	if !strings.Contains(top, "900 ms, at second 3") || strings.Count(top, `"chart"><svg`) != 4 || !strings.Contains(top, "node 2 stops") || strings.Contains(top, "more is better") || strings.Contains(top, "<b>") {
 		t.Errorf("the page begins with %.3000s", top)
+	}
+	hasBar := strings.Contains(top, "stroke:"+strings.ToUpper(cssColour(backgroundColours[Collection])))
+	if !hasBar || !strings.Contains(top, ">collection</span>") || strings.Contains(top, ">checkpoint</span>") {
+		t.Error("the charts must mark the collection, and no checkpoint")
 	}
 }

@@ -180,8 +180,9 @@ type Result struct {
 	Phases []Phase `json:"phases,omitempty"`
 
 	// Timeline is what the clients saw, from the first phase on.
-	Timeline []Moment `json:"timeline,omitempty"`
-	Stops    []Stop   `json:"stops,omitempty"`
+	Timeline   []Moment     `json:"timeline,omitempty"`
+	Stops      []Stop       `json:"stops,omitempty"`
+	Background []Background `json:"background,omitempty"`
 
 	// Tally is the account of all messages of the run.
 	Tally ledger.Tally `json:"tally"`

@@ -74,7 +74,8 @@ func (r *Result) mainFigure() string {
 			Number(c.Clients), Number(c.LongestAwaySeconds), Number(c.OthersWorstP99Ms))
 	}
 	if r.Browsers != nil && r.DeliverMs != nil {
-		return fmt.Sprintf("with %s browsers on simulated sockets, 99%% took at most %s ms", count(uint64(r.Sessions)), Number(r.DeliverMs.P99))
+		return fmt.Sprintf("with %s browsers on simulated sockets, 99%% took at most %s ms, and the event loops were busy %.0f%% of the time",
+			count(uint64(r.Sessions)), Number(r.DeliverMs.P99), r.Browsers.LoopBusyPercent)
 	}
 	if r.HighestRate > 0 {
 		return fmt.Sprintf("up to %s deliveries a second, 99%% take less than %d ms", Number(r.HighestRate), HoldsMs)

@@ -30,7 +30,7 @@ type curve struct {
 }
 
 // timelineCharts shows what the clients saw in each second.
-func timelineCharts(all []Moment, stops []Stop) (out []chart, err error) {
+func timelineCharts(all []Moment, stops []Stop, background backgroundBars) (out []chart, err error) {
 	if len(all) < 2 {
 		return nil, nil
 	}
@@ -55,13 +55,16 @@ func timelineCharts(all []Moment, stops []Stop) (out []chart, err error) {
 		var legend []legendEntry // in the page, because a browser's font may be wider than the plot's
 		for i := range lines {
 			if lines[i].name != "" {
-				r, g, b, _ := colours()[i].RGBA()
-				legend = append(legend, legendEntry{lines[i].name, fmt.Sprintf("#%02x%02x%02x", r>>8, g>>8, b>>8)})
+				legend = append(legend, legendEntry{lines[i].name, cssColour(colours()[i])})
 			}
 			lines[i].name = ""
 		}
 		p := timelinePlot(all, lines, highest, c.logarithmic)
 		markStops(p, stops)
+		if isLatency := c.logarithmic; isLatency {
+			p.Add(background)
+			legend = append(legend, background.legend()...)
+		}
 		svg, err := render(p, lines, timelineHeight)
 		if err != nil {
 			return nil, fmt.Errorf("report: chart %q: %w", c.title, err)

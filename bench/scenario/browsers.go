@@ -8,10 +8,12 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/rookery-im/rookery/bench/load"
 	"github.com/rookery-im/rookery/bench/report"
+	"github.com/rookery-im/rookery/bench/target"
 )
 
 // Browsers holds sessions that behave as the web app does, on simulated sockets. It is `make million`.
@@ -215,8 +217,9 @@ func (b *Browsers) measureIdle(ctx context.Context, w *World, r *report.Result) 
 	f.Heartbeats = float64(after.load.Heartbeats - before.load.Heartbeats)
 	if f.Heartbeats > 0 {
 		f.GarbagePerHeartbeat = (after.metrics[metricAllocated] - before.metrics[metricAllocated]) / f.Heartbeats
+		f.HeartbeatMicros = float64((after.process.CPU - before.process.CPU).Microseconds()) / f.Heartbeats
 	} else {
-		r.Note("browsers.garbagePerHeartbeat is left out: no heartbeat fell into the rest; raise --rest")
+		r.Note("the figures of a heartbeat are left out: no heartbeat fell into the rest; raise --rest")
 	}
 	if f.IdleHeapBytes, err = collectedHeap(ctx, w.env.Node); err != nil {
 		return err
@@ -296,9 +299,31 @@ func (b *Browsers) measureTraffic(ctx context.Context, w *World, r *report.Resul
 
 	f := r.Browsers
 	f.LoopBusy, f.RefusedSends = p.LoopSeconds/p.Seconds, float64(p.Refused)
+	f.Collections = p.Collections
 	f.MostBytesPerSession = float64(max(memory.peak.Load(), p.MaxAnonymousBytes)) / float64(b.Sessions)
-	f.LiveHeapBytes, err = collectedHeap(ctx, w.env.Node)
+	if f.LiveHeapBytes, err = collectedHeap(ctx, w.env.Node); err != nil {
+		return err
+	}
+
+	loops, err := countLoops(ctx, w.env.Node)
+	f.LoopBusyPercent = 100 * f.LoopBusy / float64(max(loops, 1))
 	return err
+}
+
+// countLoops returns the number of event loops of all nodes.
+func countLoops(ctx context.Context, node *target.Node) (loops int, err error) {
+	for _, n := range node.All() {
+		metrics, err := n.Admin.Metrics(ctx)
+		if err != nil {
+			return 0, err
+		}
+		for series := range metrics {
+			if strings.HasPrefix(series, metricLoopBusy+"{") {
+				loops++
+			}
+		}
+	}
+	return loops, nil
 }
 
 func (b *Browsers) measureRestart(ctx context.Context, w *World, r *report.Result) error {

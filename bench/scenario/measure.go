@@ -249,6 +249,7 @@ func (w *World) watch(ctx context.Context, name string, during time.Duration, en
 		last = now
 		if to.unknown == "" {
 			w.env.timeline.showServer(second.ServerCores)
+			w.env.timeline.markBackground(from, to)
 		}
 	}
 }

@@ -49,7 +49,7 @@ func (e Env) Run(ctx context.Context, s Scenario) (*report.Result, error) {
 		}
 		e.endEarly(r, err)
 	}
-	r.Timeline, r.Stops, r.SetupMessages = seconds, e.timeline.stops, e.timeline.setup
+	r.Timeline, r.Stops, r.Background, r.SetupMessages = seconds, e.timeline.stops, e.timeline.background, e.timeline.setup
 	r.DropUndefined()
 	return r, err
 }

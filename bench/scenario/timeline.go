@@ -43,6 +43,8 @@ type timeline struct {
 	moments []report.Moment
 	stops   []report.Stop
 	setup   uint64 // messages accepted before the first phase
+
+	background []report.Background
 }
 
 func startTimeline(out io.Writer, lines Lines) *timeline {
@@ -110,7 +112,7 @@ func (t *timeline) worstP99(stage string) (ms float64) {
 func (t *timeline) markStop(n *target.Node) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.stops = append(t.stops, report.Stop{At: time.Since(t.began).Round(time.Millisecond).Seconds(), Node: n.Name()})
+	t.stops = append(t.stops, report.Stop{At: t.secondOf(time.Now()), Node: n.Name()})
 }
 
 func (t *timeline) showServer(cores float64) {
@@ -152,7 +154,7 @@ func (t *timeline) record() {
 	m.Phase, t.last = t.stage, now
 	line := fmt.Sprintf("%d of %d connected, %d messages open, %d errors", now.Live, now.Wanted, now.Open, m.Errors)
 	if !t.began.IsZero() {
-		m.At = time.Since(t.began).Round(time.Millisecond).Seconds()
+		m.At = t.secondOf(time.Now())
 		t.moments = append(t.moments, m)
 		line = fmt.Sprintf("%4.0f s %7.0f sent/s %7.0f delivered/s  p50 %5s  p99 %5s ms %4d errors %6d connected%s",
 			m.At, m.Rate, m.Deliveries, latencyText(m.P50Ms), latencyText(m.P99Ms), m.Errors, m.Connections, t.server)

@@ -3,11 +3,14 @@ package scenario
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/rookery-im/rookery/bench/load"
+	"github.com/rookery-im/rookery/bench/report"
+	"github.com/rookery-im/rookery/bench/target"
 )
 
 // silentWorker is a worker whose devices get nothing.
@@ -24,6 +27,27 @@ func TestSecondWithoutDeliveries(t *testing.T) {
 	line.record()
 	if got := strings.Join(strings.Fields(out.String()), " "); !strings.Contains(got, "p50 - p99 - ms") {
 		t.Errorf("got %q", got)
+	}
+}
+
+// A checkpoint that writes in several seconds is one stretch, and each collection is marked in its second.
+func TestTimelineMarksBackgroundWork(t *testing.T) {
+	line := timeline{began: time.Now()}
+	var last sample
+	for second, counts := range []struct{ collections, rows float64 }{{7, 50}, {8, 50}, {8, 60}, {9, 70}, {9, 70}} {
+		now := sample{
+			at:      line.began.Add(time.Duration(second) * time.Second),
+			metrics: target.Metrics{metricPauses: counts.collections, "rookery_store_rows_written_total": counts.rows},
+		}
+		if second > 0 {
+			line.markBackground(last, now)
+		}
+		last = now
+	}
+
+	want := []report.Background{{Work: "collection", From: 0, To: 1}, {Work: "checkpoint", From: 1, To: 3}, {Work: "collection", From: 2, To: 3}}
+	if !slices.Equal(line.background, want) {
+		t.Errorf("got %v, want %v", line.background, want)
 	}
 }
 

@@ -43,12 +43,15 @@ func TestBenchBrowsersForgetsEarlierRuns(t *testing.T) {
 	t.Parallel()
 	args := []string{"browsers", "--accounts", t.TempDir(), "--sessions", "100", "--rest", "10ms", "--during", "100ms", "--serve-flag", "--hibernate-after=1s"}
 	first, progress := benchRun(t, append(args, "--serve-flag", "--history=1d")...)
-	second, _ := benchRun(t, args...)
+	second, _ := benchRun(t, append(args, "--serve-flag", "--loops=2")...)
 	if !first.Node.History || second.Node.History || !strings.Contains(progress, "tokens stay in "+args[2]) {
 		t.Errorf("history is %v in the first run, and %v in the second\n%s", first.Node.History, second.Node.History, progress)
 	}
 	if b := second.Browsers; b.Heartbeats == 0 && b.GarbagePerHeartbeat != 0 {
 		t.Errorf("%+v", b)
+	}
+	if b := second.Browsers; b.LoopBusyPercent != 100*b.LoopBusy/2 || !strings.Contains(second.Summary(), "loops were busy") && second.Valid {
+		t.Errorf("two loops were busy for %v of one loop, which is given as %v%%: %s", b.LoopBusy, b.LoopBusyPercent, second.Summary())
 	}
 }
 
