@@ -72,8 +72,10 @@ func BenchmarkClosedGroups(b *testing.B) {
 		})
 	}
 	b.Run("export", func(b *testing.B) {
-		if got := countClosed(b, backend.call("GET /users/veteran/export", "")); got != orders {
-			b.Errorf("the export has %d closed groups, want %d", got, orders)
+		for b.Loop() {
+			if got := countClosed(b, backend.call("GET /users/veteran/export", "")); got != orders {
+				b.Errorf("the export has %d closed groups, want %d", got, orders)
+			}
 		}
 	})
 }
