@@ -7,6 +7,17 @@ import (
 	"github.com/rookery-im/rookery/bench/report"
 )
 
+// The scenarios groups and channel are the phases active and channel of rookery bench groups. One user sends,
+// and every message is accounted for at every other member.
+//
+// For NATS a group is one subject, and for ejabberd a room (XEP-0045), whose members answer <r/>. Both accept a
+// message by returning it to its sender. They reach only connected members, write nothing to disk, and tell
+// the sender nothing about delivery. Rookery syncs a group message three times before delivering it, and tracks
+// every member. Rookery's channel is the closer match to a subject, but still syncs each post first and keeps it.
+//
+// ejabberd's room gets 5 messages/s instead of 50, which is about all that the room can deliver on two cores.
+// Its time to the last member at 10 messages/s is then that of a growing queue.
+
 // slowRate is the messages a second at which the time to the last member is measured.
 const slowRate = 10
 

@@ -15,6 +15,14 @@ import (
 )
 
 // Million connects as many real sessions as the machine holds, and then sends a message to each.
+//
+// It connects in steps of up to 19,000, each from a new worker process. If one process may not open enough
+// descriptors, the run adds gateways: 53 at a limit of 20,000. The run adds 2 million sessions at most, and stops
+// early, with a result, when time, memory, CPU or a limit of the kernel runs short, or when the cluster is
+// overloaded. It is aborted without a result when 90% of a resource is in use, or two minutes after --within.
+//
+// With --pause, recoverSeconds runs from the end of the pause to the last connection or reattachment, sampled
+// every 3 s or so.
 type Million struct {
 	Sessions   int
 	PerGateway int
