@@ -7,21 +7,21 @@ import (
 	"github.com/rookery-im/rookery/bench/load/latency"
 )
 
-// Browsers has the figures of the scenario browsers. docs/internals/benchmarks.md describes them.
+// Browsers has the figures of the scenario browsers. docs/internals/benchmarks.md numbers its steps.
 type Browsers struct {
 	SimulatedSockets bool `json:"simulatedSockets"`
 
-	LoopBusy             float64 `json:"loopBusy"`
-	LoopBusyPercent      float64 `json:"loopBusyPercent"`
-	Collections          float64 `json:"collections"`
-	HeartbeatMicros      float64 `json:"heartbeatMicros,omitempty"`
-	LiveHeapBytes        float64 `json:"liveHeapBytes"`
-	MostBytesPerSession  float64 `json:"mostBytesPerSession"`
-	RefusedSends         float64 `json:"refusedSends"`
-	GarbagePerHeartbeat  float64 `json:"garbagePerHeartbeat,omitempty"`
-	OpenChatBytes        float64 `json:"openChatBytes,omitempty"`
-	StayersLongestWaitMs float64 `json:"stayersLongestWaitMs"`
-	StayersShedSends     float64 `json:"stayersShedSends"`
+	LoopBusy             float64 `json:"loopBusy"`                      // in step 3, summed over the loops
+	LoopBusyPercent      float64 `json:"loopBusyPercent"`               // the loops' mean
+	Collections          float64 `json:"collections"`                   // in step 3
+	HeartbeatMicros      float64 `json:"heartbeatMicros,omitempty"`     // all CPU of the second rest, over the heartbeats
+	LiveHeapBytes        float64 `json:"liveHeapBytes"`                 // after step 3 and two collections
+	MostBytesPerSession  float64 `json:"mostBytesPerSession"`           // peak anonymous memory up to the end of step 3
+	RefusedSends         float64 `json:"refusedSends"`                  // in step 3
+	GarbagePerHeartbeat  float64 `json:"garbagePerHeartbeat,omitempty"` // all allocations of the second rest, over the heartbeats
+	OpenChatBytes        float64 `json:"openChatBytes,omitempty"`       // growth of the live heap in step 2, for each open chat
+	StayersLongestWaitMs float64 `json:"stayersLongestWaitMs"`          // for a sent, a delivery or a pong in step 5
+	StayersShedSends     float64 `json:"stayersShedSends"`              // refused in step 5, and sent again
 	Left                 float64 `json:"left"`
 	CutSeconds           float64 `json:"cutSeconds"`
 	LeaveSeconds         float64 `json:"leaveSeconds"`

@@ -14,6 +14,28 @@ import (
 )
 
 // The terminal keeps the same rules as the SDK's model. sdk/conformance/chats/README.md has the format.
+// These are the commands, with their arguments:
+//
+//   - chat (with): begins a scenario, with an empty model at time 0.
+//   - message (id, from, order, time, a content; optional protection, replaces, removedBy, backend (from
+//     device 0)): a message arrives.
+//   - page (the indented message lines below it): a page of the server's history arrives.
+//   - queue (id, text): the user sends a text.
+//   - sent; refused (id, order, time; id): the server answers.
+//   - receipt (by; optional delivered, read, undelivered=FIRST-LAST): a receipt arrives.
+//   - listed (order, unread; optional as in receipt): the conversation list has this chat.
+//   - readability (id, user, readable): a recipient reports whether it can decrypt.
+//   - read: the user reads the chat.
+//   - clock (time): the server's clock advances.
+//   - show (optional id): prints the messages and the unread count, or only the first message with that id.
+//   - votes (id): prints a poll's options with their voters, sorted; a model without polls skips it.
+//
+// A content is text, timer (seconds), or target with edit, reaction or delete=true. A message with
+// protection=unreadable has none.
+//
+// show prints ID FROM: TEXT, where the text may be (deleted), (unreadable) or (timer SECONDS). Then follow,
+// where they apply: [edited], [downgraded] or [unverified], [USER EMOJI] for each reaction by user, and the
+// tick of the user's own message. It leaves out an app's own notices, such as that of an ignored edit.
 func TestScenarios(t *testing.T) {
 	files, _ := filepath.Glob("../../../sdk/conformance/chats/*.txt")
 	if len(files) == 0 {
