@@ -1,7 +1,7 @@
 // What the loader of <rookery-chat> and its frame share. The types that a page uses belong to the npm package.
 // Sites and browsers keep copies of the loader, so it may be older or newer than the app. Add only optional members to Host and Embedded.
 import type { ChatElement, Custom } from "../../../client/src/element.js";
-import type { Credentials } from "../../../client/src/login.js";
+import type { Credentials } from "../../../client/src/index.js";
 
 export type { ChatElement, Custom, CustomMessage, GetToken, LoggedOut, Renderer, Renderers } from "../../../client/src/element.js";
 

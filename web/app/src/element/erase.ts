@@ -1,6 +1,6 @@
 // Erases one user's data without the app, whose files may be out of reach. It is part of the loader.
 // It goes by the prefix that `scoped` gives every name, so that an old loader also erases what a newer app has stored.
-import type { Credentials } from "../../../client/src/login.js";
+import type { Credentials } from "../../../client/src/index.js";
 
 /** How long to wait for the deletion of a database that is already empty. */
 const deletionWaitMs = 1000;

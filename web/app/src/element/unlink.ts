@@ -1,5 +1,5 @@
 // Unlinks a device without the app, for a logout that the app cannot finish. It is part of the loader.
-import type { Credentials } from "../../../client/src/login.js";
+import type { Credentials } from "../../../client/src/index.js";
 
 /** Does not wait, and outlasts the page. After a failure the device stays linked, and nobody has its tokens. */
 export function unlink(server: string, { device, token, refreshToken }: Credentials): void {
