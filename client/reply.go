@@ -83,6 +83,24 @@ func (m *Incoming) isFinal(failure error) bool {
 	return ok && refusal.Reason == ReasonEncrypted && m.isBarred.Load()
 }
 
+// isShutOut reports whether a handler has failed with a refusal, in a group that is closed, is gone
+// or no longer has the bot.
+func (m *Incoming) isShutOut(ctx context.Context, failure error) bool {
+	isGone := func(err error) bool { return errors.Is(err, ErrNotFound) || errors.Is(err, ErrPermissionDenied) }
+	refusal, ok := errors.AsType[*Error](failure)
+	isRefused := ok && (isGone(refusal) || refusal.Reason == ReasonGroupClosed)
+	if !isRefused || m.Conversation.Group == "" {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, botPatience)
+	defer cancel()
+	if _, err := m.Client.Devices(ctx); err != nil { // a proxy without a server may answer every request with 404
+		return false
+	}
+	group, err := m.Client.Group(ctx, m.Conversation.Group)
+	return group.Closed || isGone(err)
+}
+
 // endDrafts withdraws the streamed replies that the handler has given up.
 func (m *Incoming) endDrafts() {
 	if m.drafts.Load() > 0 {

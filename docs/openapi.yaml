@@ -4809,7 +4809,7 @@ components:
         code:
           type: string
           enum: [not_found, permission_denied, failed_precondition, rate_limited]
-          description: The error that adding the user would get. A repeated creation omits it.
+          description: The error that adding the user would get. A repeated call has it only for a group key, if the user still cannot be added.
         reason: { type: string, examples: [too_many_groups, privacy, start_chats, strangers] }
     GroupSettings:
       type: object

@@ -33,7 +33,7 @@ func checkGroupKeys(t *testing.T, nodes ...backend) {
 			t.Errorf("found %v after\n%s", found, all)
 		}
 		again := b.call(200, "PUT "+key, fmt.Sprintf(`{"owner":"nobody","members":[%q,"absent"]}`, owner))
-		if got := fmt.Sprint(again["notAdded"]); got != "[map[user:absent]]" {
+		if got := fmt.Sprint(again["notAdded"]); got != "[map[code:not_found user:absent]]" {
 			t.Errorf("a repeated call has notAdded %s", got)
 		}
 		b.call(204, "DELETE /groups/"+id, "")

@@ -1,6 +1,6 @@
 // The backend of a delivery service, with its bot. docs/developers/orders.md explains it.
 import { readFile } from "node:fs/promises";
-import { createServer, type IncomingMessage } from "node:http";
+import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { Client } from "@rookery/client";
 import { fileStore } from "@rookery/client/node";
 import { ServerClient } from "@rookery/client/server";
@@ -50,20 +50,22 @@ async function finishOrder(id: string): Promise<void> {
   await server.closeGroup(group);
 }
 
-async function answer(request: IncomingMessage): Promise<unknown> {
+async function answer(request: IncomingMessage, response: ServerResponse): Promise<unknown> {
   const user = userOf(request);
   const [, , call, id] = (request.url ?? "").split("/");
   if (call === "device") return linkDevice(user);
   if (call === "orders") return [...orders.values()].filter(({ customer }) => user === customer || user === courier);
   if (call === "order") return placeOrder(crypto.randomUUID().slice(0, 8), user);
   if (call === "delivered" && user === courier) return finishOrder(id);
-  if (call === "erase") return server.deleteUser(user, { purge: true });
-  throw new Error("not allowed");
+  if (call !== "erase") throw new Error("not allowed");
+  // The session ends too, or the next visit would create the account again.
+  response.setHeader("Set-Cookie", "user=; Path=/; Max-Age=0");
+  return server.deleteUser(user, { purge: true });
 }
 
 const site = createServer(async (request, response) => {
   try {
-    if (request.method === "POST") return void response.end(JSON.stringify((await answer(request)) ?? null));
+    if (request.method === "POST") return void response.end(JSON.stringify((await answer(request, response)) ?? null));
     const script = /^\/assets\/[\w-]+\.js$/.exec(request.url ?? "")?.[0];
     response.setHeader("Content-Type", script ? "text/javascript" : "text/html");
     response.end(await readFile(`dist${script ?? "/index.html"}`));

@@ -62,12 +62,12 @@ func (s *session) handle(ctx context.Context, m *client.Incoming) error {
 	case <-ctx.Done():
 	case <-s.ctx.Done():
 	}
-	s.Handled(number, "the run has ended", "")
+	s.Handled(number, "the run has ended", "", "")
 	return <-a.outcome // the host's, if that came first
 }
 
 // Handled ignores an outcome that comes too late.
-func (s *session) Handled(number int64, failure, reason string) {
+func (s *session) Handled(number int64, failure, reason, code string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	a := s.attempts[number]
@@ -76,8 +76,8 @@ func (s *session) Handled(number int64, failure, reason string) {
 	case a == nil:
 	case failure == "":
 		a.outcome <- nil
-	case reason == client.ReasonEncrypted:
-		a.outcome <- &client.Error{Code: client.ErrFailedPrecondition, Reason: reason, Message: failure}
+	case code != "" || reason != "":
+		a.outcome <- &client.Error{Code: client.Code(code), Reason: reason, Message: failure}
 	default:
 		a.outcome <- errors.New(failure)
 	}

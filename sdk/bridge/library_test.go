@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/rookery-im/rookery/client"
 	"github.com/rookery-im/rookery/sdk/schema"
@@ -99,6 +100,21 @@ func TestBadRequests(t *testing.T) {
 	expect(l.Call(1, []byte(`{"call":"connect"}`)), `"queue_full"`)
 	expect(l.Close(1), `{"result":null}`)
 	expect(l.Close(1), `"closed"`)
+}
+
+// The application's credentials reach the SDK, which refuses an answer without a device.
+func TestCredentialsAreAskedFor(t *testing.T) {
+	l := New()
+	l.Open([]byte(`{"url":"http://127.0.0.1:1","user":"bob","credentials":true}`))
+	defer l.Close(1)
+	l.Call(1, []byte(`{"call":"connect","id":1}`))
+	if got := l.Next(1, time.Minute); !strings.Contains(string(got), `{"token":1}`) {
+		t.Fatalf("got %s, want a request for the credentials", got)
+	}
+	l.Call(1, []byte(`{"call":"answerToken","args":{"number":1,"token":"{}"}}`))
+	if got := l.Next(1, time.Minute); !strings.Contains(string(got), `"unauthenticated"`) {
+		t.Errorf("got %s, want a refusal of the credentials", got)
+	}
 }
 
 // No request may cause a panic, or an answer that is not JSON.

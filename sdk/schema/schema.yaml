@@ -284,7 +284,7 @@ calls:
 
   # A bot. An SDK wraps these too. The number is that of a handle item.
   run: {internal: true, doc: "Logs in or registers, and asks the host to handle messages until it is cancelled or the client stops."}
-  handled: {internal: true, doc: Ends one call of the handler. An error makes it a failure., args: {number: int, error: string=, reason: string=; That of a Failure which the handler has passed on.}}
+  handled: {internal: true, doc: Ends one call of the handler. An error makes it a failure., args: {number: int, error: string=, reason: string=; That of a Failure which the handler has passed on., code: string=; That of the same Failure.}}
   reply:
     internal: true
     doc: Sends the handler's next reply, and waits as send does.

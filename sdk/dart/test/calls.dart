@@ -123,6 +123,26 @@ void callTests(Node node) {
     expect(asked, 2);
   });
 
+  test('credentials are asked for only without a stored device', () async {
+    final user = (await node.register()).user;
+    var asked = 0;
+    for (var i = 0; i < 2; i++) {
+      final client = await RookeryClient.open(
+        RookeryConfig(node.url, user: user, store: '${node.folder}/linked'),
+        credentials: () {
+          asked++;
+          return node.request('/v1/devices', {
+            'user': user,
+            'password': password,
+          });
+        },
+      );
+      await next<Drained>(client);
+      await client.close();
+    }
+    expect(asked, 1);
+  });
+
   test('an issuer callback can refuse, and its errors leak nothing', () async {
     Future<void> login(Exception error) => RookeryClient.open(
       RookeryConfig(node.url),

@@ -70,7 +70,8 @@ internal class Bot(private val client: Client, private val handler: MessageHandl
         // An expired withTimeout in the handler is a failure too. The end of the run is none.
         val interrupted = !currentCoroutineContext().isActive
         if (error != null && !interrupted) log(Level.SEVERE, "the handler has thrown an exception", error)
-        val reason = (error as? RookeryException)?.failure?.reason
-        session.tell("handled", Fields().with("number", number).with("error", error?.javaClass?.name).with("reason", reason))
+        val failure = (error as? RookeryException)?.failure
+        val outcome = Fields().with("number", number).with("error", error?.javaClass?.name)
+        session.tell("handled", outcome.with("reason", failure?.reason).with("code", failure?.code))
     }
 }

@@ -114,7 +114,12 @@ public class Client private constructor(override val session: Session) : Calls()
         public suspend fun register(config: Config, name: String = ""): Unit =
             create(config, null, null).use { it.session.call("register", Fields().unlessEmpty("name", name)) {} }
 
-        private suspend fun create(config: Config, issuerToken: TokenSource?, tokenSource: TokenSource?, credentials: TokenSource? = null): Client {
+        private suspend fun create(
+            config: Config,
+            issuerToken: TokenSource?,
+            tokenSource: TokenSource?,
+            credentials: TokenSource? = null,
+        ): Client {
             withContext(Dispatchers.IO) { Library.ensureLoaded() }
             val fields = (encode(config) as Fields).with("issuerToken", issuerToken != null).with("tokenSource", tokenSource != null)
             return Client(Session(Library.open(fields.with("credentials", credentials != null)), tokenSource ?: issuerToken ?: credentials))

@@ -39,6 +39,15 @@ val tokenTests: Suite = Suite {
         }
     }
 
+    test("credentials are asked for only while the store has no device") {
+        val config = account()
+        val calls = AtomicInteger()
+        repeat(2) {
+            Client.openLinked(config.copy(password = "")) { link(config).also { calls.incrementAndGet() } }.use { it.next<Drained>() }
+        }
+        assertEquals(1, calls.get())
+    }
+
     test("null in place of a token stops the client") {
         Client.open(Config(url, "nobody"), tokenSource = { null }).use {
             assertFailsWith<RookeryException.Unauthenticated> { it.receive {} }
@@ -79,10 +88,12 @@ val tokenTests: Suite = Suite {
     }
 }
 
-private fun logIn(config: Config): String {
+private fun logIn(config: Config): String = asString(asJson(readJson(link(config)))["token"])
+
+private fun link(config: Config): String {
     val request = URI("${config.url}/v1/devices").toURL().openConnection()
     request.doOutput = true
     request.setRequestProperty("Content-Type", "application/json")
     request.getOutputStream().use { it.write(writeJson(mapOf("user" to config.user, "password" to config.password)).toByteArray()) }
-    return asString(asJson(readJson(request.getInputStream().use { it.reader().readText() }))["token"])
+    return request.getInputStream().use { it.reader().readText() }
 }

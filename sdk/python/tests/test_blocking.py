@@ -1,5 +1,6 @@
 """The blocking client loses nothing to exceptions, signals, threads or closing."""
 
+import json
 import os
 import signal
 import threading
@@ -106,6 +107,15 @@ class BlockingTest(ClientTest):
         self.assertEqual(bob.send(self.alice_id, "hello", timeout=PATIENCE).id, take(self.alice).id)
         with self.assertRaises(rookery.UnauthenticatedError):
             take(self.bob(store="", token_source=lambda: None))
+
+    def test_credentials_are_asked_for_only_without_a_stored_device(self):
+        linked = json.dumps(self.server.link_device(self.bob_id).to_json())
+        source = mock.Mock(return_value=linked)
+        for _ in range(2):
+            options = self.options(store=self.folder / "linked", credentials=source)
+            with rookery.Client(**options) as bob:
+                take(bob, rookery.Drained)
+        self.assertEqual(source.call_count, 1)
 
     def test_a_receiver_learns_why_nothing_comes(self):
         bob = rookery.Client(**self.options())

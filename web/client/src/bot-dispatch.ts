@@ -255,6 +255,16 @@ export class Bot implements Handler {
     return this.#stop.signal.aborted;
   }
 
+  /** Reports whether a handler has failed with a refusal, in a group that is closed, is gone or no longer has the bot. */
+  async #isShutOut(conversation: Conversation, failure: unknown): Promise<boolean> {
+    const isGone = (e: unknown): boolean => hasCode(e, "not_found", "permission_denied");
+    const isClosed = hasCode(failure, "failed_precondition") && failure.reason === "group_closed";
+    if (!isGroup(conversation) || !(isGone(failure) || isClosed)) return false;
+    // A proxy without a server may answer every request with 404.
+    if (await this.#client.request("GET", "/v1/devices").then(() => false, () => true)) return false;
+    return this.#client.request("GET", `/v1/groups/${conversation}`).then((group) => (group as { closed?: boolean }).closed === true, isGone);
+  }
+
   /** Calls the handler once, and logs a failure. It also waits for the replies that the handler has not awaited, so that none is lost behind the ack. */
   async #attempt({ message, replies: sentIds }: Task, leftOut: string[]): Promise<boolean> {
     const name = nameOf(message);
@@ -267,7 +277,11 @@ export class Bot implements Handler {
     } catch (e) {
       isHandled = await isFinal(e, replies);
       if (isHandled) this.#log.error(`${name} is dropped, because the chat is encrypted and the bot cannot encrypt its reply; turn on encryption, or allow plaintext`);
-      else if (!this.#stop.signal.aborted) this.#log.thrown(`the handler has failed for ${name}`, e);
+      else if (await this.#isShutOut(message.conversation, e)) {
+        this.#log.warn(`${name} is dropped, because the group is closed or deleted, or the bot is no longer a member`);
+        clearTimeout(slow);
+        return true;
+      } else if (!this.#stop.signal.aborted) this.#log.thrown(`the handler has failed for ${name}`, e);
     }
 
     for (const reply of await Promise.allSettled(replies)) {

@@ -56,6 +56,14 @@ test("an order's group is no request, and a change of its data leaves the previe
   assert.equal(phone.first()?.last?.text, "ring twice");
 });
 
+test("a repeated call for a group key says why a user is missing, and adds nobody", async () => {
+  const { server } = plain;
+  const { customer, courier, group } = await placeOrder(plain);
+  await server.removeMember(group, courier);
+  const again = await server.putGroupKey(`order-${orders}`, { owner: customer, members: [courier, "nobody"] });
+  assert.deepEqual([again.memberCount, again.notAdded], [1, [{ user: courier }, { user: "nobody", code: "not_found" }]]);
+});
+
 test("an empty list stops loading", async (t) => {
   await plain.server.putUser("newcomer");
   const { firstList, list } = await logIn(t, plain, "newcomer");
@@ -70,8 +78,66 @@ test("a courier who is removed while offline has the last data", async (t) => {
   await plain.server.removeMember(group, courier);
 
   const back = await logIn(t, plain, courier, phone.store);
-  await until("the removal", () => back.first()?.cannotSend?.reason === "left");
-  assert.deepEqual(back.first()?.group?.data, { status: "delivered" });
+  await until("the removal", () => !back.first());
+  const summary = back.summary(group).getSnapshot();
+  assert.deepEqual([summary?.cannotSend?.reason, summary?.group?.data], ["left", { status: "delivered" }]);
+});
+
+test("reassigning keeps the preview, and takes the order off the old courier's list", async (t) => {
+  const { customer, courier, group, say } = await placeOrder(keeping);
+  const [owner, phone] = [await logIn(t, keeping, customer), await logIn(t, keeping, courier)];
+  const seen = owner.timeline(group);
+  await say("hi");
+  await until("the message", () => phone.list.unreadTotal === 1);
+  await keeping.server.removeMember(group, courier);
+  await until("the removal", () => !phone.first() && seen.getSnapshot().messages.length === 3);
+  assert.deepEqual([phone.summary(group).getSnapshot()?.unread, owner.first()?.last?.text], [0, "hi"]);
+  await assert.rejects(phone.timeline(group).send("late"), { code: "failed_precondition" });
+
+  await keeping.server.addMembers(group, { users: [courier] });
+  await until("the return", () => phone.first()?.canSend && seen.getSnapshot().messages.length === 4);
+  assert.equal(owner.first()?.last?.text, "hi");
+
+  // A person's removal leaves the chat in the list.
+  await say("bye");
+  await until("the next message", () => phone.list.unreadTotal === 1);
+  await owner.client.groups.remove(group, courier);
+  await until("the owner's removal", () => phone.first()?.cannotSend?.reason === "left");
+  assert.deepEqual([phone.list.unreadTotal, phone.first()?.last?.content.type], [0, "event"]);
+});
+
+test("a bot drops a message at once if its group has ended, unless the handler has failed by itself", async (t) => {
+  const { node, server } = keeping;
+  await server.putUser("bot");
+  const ends: Record<string, (group: string) => Promise<unknown>> = {
+    closed: (group) => server.closeGroup(group),
+    deleted: (group) => server.deleteGroup(group),
+    removed: (group) => server.removeMember(group, "bot"),
+    broken: (group) => server.closeGroup(group),
+  };
+  const attempts: string[] = [];
+  const lines: string[] = [];
+  const note = (line: string) => void lines.push(line);
+  let bot: Client | undefined;
+  const options = { url: node.url, logger: { warn: note, error: note }, credentials: () => server.linkDevice("bot") };
+  const running = Client.run(options, async (message, client) => {
+    const { text = "", conversation } = message;
+    bot = client;
+    attempts.push(text);
+    await ends[text]?.(conversation);
+    if (text === "broken") throw new Error("the database is down");
+    if (text === "deleted") await client.groups.get(conversation);
+    await message.reply("too late");
+  });
+  t.after(() => bot?.close().then(() => running));
+  for (const text of Object.keys(ends)) {
+    const { group, say } = await placeOrder(keeping);
+    await server.addMembers(group, { users: ["bot"] });
+    await say(text);
+  }
+  const count = (part: string) => lines.filter((line) => line.includes(part)).length;
+  await until("the outcomes", () => count("is dropped") + count("is set aside") === 4);
+  assert.deepEqual([count("is dropped"), attempts.filter((text) => text !== "broken").length], [3, 3]);
 });
 
 test("without history, a new device shows and clears a group's unread count", async (t) => {
@@ -124,10 +190,14 @@ test("a closed group leaves the list, and a new device reads it with its timer",
     assert.deepEqual([cannotSend?.reason, timerSeconds, unread, device.first()], ["closed", 3600, 0, undefined]);
   }
 
-  // A message that comes too late must not fail unseen.
-  const late = await phone.timeline(group).send("too late");
-  await until("the refusal", () => phone.first()?.last?.error?.reason === "group_closed");
-  await phone.timeline(group).delete(late);
+  await assert.rejects(phone.timeline(group).send("too late"), { reason: "group_closed" });
+  await assert.rejects(phone.timeline(group).sendFile(new Blob(["late"]), { type: "document" }), { reason: "group_closed" });
+
+  // A message that was written before the device knew must not fail unseen.
+  await phone.client.send(group, "too late").catch(() => undefined);
+  const late = await until("the refusal", () => phone.first()?.last?.error && phone.first()?.last);
+  assert.equal(late.error?.reason, "group_closed");
+  await phone.timeline(group).delete(late.id);
   assert.equal(phone.first(), undefined);
 });
 

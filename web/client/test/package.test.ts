@@ -349,5 +349,6 @@ test("the delivery service logs two tabs in, chats about an order, closes it, an
 
   await click(laptop, "Erase my account");
   await laptop.getByText("the account is deleted").waitFor();
+  await until("the end of the session", async () => (await laptop.context().cookies()).length === 0);
   await courier.getByText("at eight").waitFor({ state: "detached" });
 });

@@ -158,7 +158,7 @@ final class Bot {
 
   Future<void> _attempt(HandlerWanted item) async {
     String? failure;
-    String? reason;
+    RookeryException? refusal;
     _runningHandlers++;
     try {
       final event = Message.fromJson(item.message);
@@ -169,14 +169,15 @@ final class Bot {
       );
     } catch (error, trace) {
       failure = '${error.runtimeType}';
-      if (error is RookeryException) reason = error.reason;
+      if (error is RookeryException) refusal = error;
       if (!_ended) log(LogLevel.error, 'the handler has thrown', error, trace);
     } finally {
       _runningHandlers--;
       _session.tell('handled', {
         'number': item.number,
         'error': failure,
-        'reason': reason,
+        'reason': refusal?.reason,
+        'code': refusal?.code,
       });
     }
   }

@@ -33,10 +33,12 @@ class Session:
     _handle = 0
 
     def __init__(self, config: dict[str, Any]) -> None:
-        self.token_source: Any = config["tokenSource"] or config["issuerToken"] or config["credentials"]
+        sources = ("tokenSource", "issuerToken", "credentials")
+        self.token_source: Any = next((config[key] for key in sources if config[key]), None)
         if self.token_source and not callable(self.token_source):
-            raise error("invalid_argument", "token_source, issuer_token and credentials must be functions")
-        config |= {key: bool(config[key]) for key in ("tokenSource", "issuerToken", "credentials")}
+            text = "token_source, issuer_token and credentials must be functions"
+            raise error("invalid_argument", text)
+        config |= {key: bool(config[key]) for key in sources}
         self._library = library = _library.load()
         self._handle = library.result(library.open(_library.encode("options", config)))
         self._fetched: deque[Any] = deque()
@@ -164,7 +166,7 @@ class Session:
     def attempt(self, item: dict[str, Any]) -> Iterator[None]:
         """Reports the outcome of a bot's handler to the library, and logs its exception."""
         _handling.set(self)
-        failure = reason = ""
+        failure = code = reason = ""
         try:
             yield
         except SystemExit as request:
@@ -174,11 +176,12 @@ class Session:
                 failure = "SystemExit"
         except BaseException as cause:
             failure = type(cause).__name__
-            reason = cause.reason if isinstance(cause, RookeryError) else ""
+            if isinstance(cause, RookeryError):
+                code, reason = cause.code, cause.reason
             if not self.closing:
                 _log.exception("the handler has raised for message %s", item["message"]["id"])
         with suppress(RookeryError):  # the handle is closed
-            self.immediate("handled", number=item["handle"], error=failure, reason=reason)
+            self.immediate("handled", number=item["handle"], error=failure, reason=reason, code=code)
 
     def check_receiver(self, receiver: object) -> None:
         if self.start_handler:

@@ -327,12 +327,12 @@ export interface TimerChange {
   time: bigint;
 }
 
-/** The error that adding the user would get. A repeated creation omits it. */
+/** The error that adding the user would get. A repeated call has it only for a group key, if the user still cannot be added. */
 export type NotAddedCode = "not_found" | "permission_denied" | "failed_precondition" | "rate_limited";
 
 export interface NotAdded {
   user: string;
-  /** The error that adding the user would get. A repeated creation omits it. */
+  /** The error that adding the user would get. A repeated call has it only for a group key, if the user still cannot be added. */
   code?: NotAddedCode;
   reason?: string;
 }

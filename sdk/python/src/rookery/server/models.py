@@ -380,14 +380,14 @@ class TimerChange(Model):
 
 
 NotAddedCode = Literal["not_found", "permission_denied", "failed_precondition", "rate_limited"]
-"""The error that adding the user would get. A repeated creation omits it."""
+"""The error that adding the user would get. A repeated call has it only for a group key, if the user still cannot be added."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class NotAdded(Model):
     user: str
     code: NotAddedCode | None = None
-    """The error that adding the user would get. A repeated creation omits it."""
+    """The error that adding the user would get. A repeated call has it only for a group key, if the user still cannot be added."""
     reason: str | None = None
 
 

@@ -64,17 +64,17 @@ async function applyEvent(records: Records, chat: Chat, event: GroupEvent): Prom
       break;
     case "removed":
       await endWarnings(records, chat, change.users);
-      if (change.users.includes(records.me)) chat.left = true;
+      if (change.users.includes(records.me)) leave(chat, event.by ? undefined : "removed");
       break;
     case "deleted":
-      if (event.by) chat.left = true;
-      else end(chat, change.closed ? "closed" : "deleted");
+      if (event.by) leave(chat, undefined);
+      else leave(chat, change.closed ? "closed" : "deleted");
   }
   oweTimer(chat, event.clock);
 }
 
-/** Takes a group off the list and out of the counts, as the server has. The messages stay, because they may have no other copy. */
-function end(chat: Chat, how: Chat["ended"]): void {
+/** Takes a group out of the counts, and with `how` off the list. The messages stay, because they may have no other copy. */
+export function leave(chat: Chat, how: Chat["ended"]): void {
   chat.left = true;
   chat.ended = how;
   markSeen(chat, chat.received);
@@ -84,6 +84,7 @@ function end(chat: Chat, how: Chat["ended"]): void {
 async function join(records: Records, chat: Chat, event: GroupEvent): Promise<void> {
   if (chat.left) noteOutside(chat, event.clock);
   chat.left = false;
+  chat.ended = undefined;
   chat.spans = undefined;
   chat.timerState = "unsure";
   oweTimerOnJoining(chat, event.clock);
@@ -112,8 +113,9 @@ function takeSettings(chat: Chat, { channel, order }: GroupEvent, settings: Grou
 export function adoptGroup(chat: Chat, group: Group): void {
   setGroup(chat, chat.encrypted ? { ...group, type: "GROUP" } : group);
   if (group.encrypted) noteEncryptedSince(chat, localPosition(chat.time));
-  if (group.closed) return end(chat, "closed");
+  if (group.closed) return leave(chat, "closed");
   chat.left = false;
+  chat.ended = undefined;
   chat.hidden = false;
 }
 

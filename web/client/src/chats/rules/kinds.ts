@@ -12,7 +12,7 @@ export function isChannel(chat: Listing | undefined): boolean {
   return chat?.group?.type === "CHANNEL";
 }
 
-/** Reports whether the backend has closed or deleted this group. */
+/** Reports whether the backend has closed or deleted this group, or removed the user. */
 export function hasEnded(chat: Listing): boolean {
   return chat.left === true && chat.ended !== undefined;
 }
@@ -38,6 +38,11 @@ export function isNotice(body: Body): boolean {
 export function isQuiet(body: Body): boolean {
   if (body.type === "event") return body.change.type === "updated";
   return body.type === "readers" && body.source !== "unannounced";
+}
+
+/** Reports whether the backend has added or removed members. Such a notice is the preview only if there is no other. */
+export function isReassignment({ from, body }: Message): boolean {
+  return !from && body.type === "event" && (body.change.type === "added" || body.change.type === "removed");
 }
 
 /** Reports whether a message has content that the server may be unable to bring back. */

@@ -1,7 +1,7 @@
 // What the user may do.
-import { encryptedProblem } from "../../errors.js";
+import { encryptedProblem, RookeryError } from "../../errors.js";
 import type { ChatSummary } from "../api.js";
-import { isClosed, isFile, isNotice, isOnlyHere } from "./kinds.js";
+import { hasEnded, isClosed, isFile, isNotice, isOnlyHere } from "./kinds.js";
 import { lacksKeys, refusesPlaintext, type Author } from "./plaintext.js";
 import { pollOf } from "./polls.js";
 import type { Chat, Listing, Message } from "./rows.js";
@@ -17,6 +17,12 @@ export function whyCannotSend(chat: Chat, author: Author): ChatSummary["cannotSe
   if (!maySend(chat)) return { reason: "admins_only", message: "only admins can write here" };
   if (refusesPlaintext(chat, author)) return { reason: "encrypted", message: encryptedProblem.message };
   return undefined;
+}
+
+/** Refuses a message for a group that has left the list, where its later failure would bring the group back. */
+export function checkNotEnded(chat: Chat, author: Author): void {
+  const why = hasEnded(chat) && whyCannotSend(chat, author);
+  if (why) throw new RookeryError("failed_precondition", why.message, { reason: isClosed(chat) ? "group_closed" : "" });
 }
 
 /** Reports whether the others would obey an edit, a deletion or a reaction. */

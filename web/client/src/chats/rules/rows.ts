@@ -82,8 +82,8 @@ export interface Listing {
   group?: Group;
   /** The user is no longer a member. */
   left?: boolean;
-  /** What the backend has done to the group. It counts only with `left`, because a restore of the server may undo it. */
-  ended?: "closed" | "deleted";
+  /** How the backend has ended the user's membership. It counts only with `left`, because a restore of the server may undo it. */
+  ended?: "closed" | "deleted" | "removed";
   /** When one of the chat's messages last failed, by the device's clock. */
   failedAt?: number;
   /** The clock at which the user was last known to be no member. A poll from before may lack votes. */

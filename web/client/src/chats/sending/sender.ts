@@ -7,6 +7,7 @@ import { removeMessage } from "../deleting.js";
 import type { Attachment } from "../files.js";
 import type { Model } from "../model.js";
 import { isContent, isFile } from "../rules/kinds.js";
+import { checkNotEnded } from "../rules/permissions.js";
 import { byPosition } from "../rules/positions.js";
 import type { Amendment, Message } from "../rules/rows.js";
 import { holdChange, isWaiting, recordHeld, waitingMessage } from "../rules/unsent.js";
@@ -46,6 +47,7 @@ export class Sender {
       const after = this.queue.last(conversation);
       const behindOthers = (await this.held.messages(conversation)).length > 0;
       const chat = await this.#model.storedChat(conversation);
+      checkNotEnded(chat, this.#model);
       const mustWait = behindOthers || isWaiting(chat);
       if (!mustWait) return this.queue.add({ ...unsent, after });
       newRecord(conversation, content, { replyTo }, false); // refuses what the outbox would
@@ -129,6 +131,7 @@ export class Sender {
 
   /** Stores all of the messages or none. A copy gets its original's file, in case the server no longer has it. */
   async #hold(conversation: string, messages: ToHold[]): Promise<void> {
+    checkNotEnded(await this.#model.storedChat(conversation), this.#model);
     for (const { content } of messages) await checkPlaintext(this.#model, conversation, content);
     await this.#model.write(async (writer) => {
       for (const { file: given, original, ...unsent } of messages) {

@@ -1,6 +1,6 @@
 // One transaction, as the rules see it.
 import { forgetContent } from "../rules/changes.js";
-import { hasEnded, isQuiet } from "../rules/kinds.js";
+import { hasEnded, isQuiet, isReassignment } from "../rules/kinds.js";
 import { chatStart, timeOf } from "../rules/positions.js";
 import { newChat, type Chat, type Message, type Records } from "../rules/rows.js";
 import { isMissed } from "../rules/ticks.js";
@@ -88,6 +88,9 @@ export class Writer implements Records {
 /** Saves a chat with its last message, so that the list needs no other row. */
 export async function saveChat(tables: Tables, chat: Chat): Promise<void> {
   chat.last = await tables.findLast(chat.id, ({ body }) => !isQuiet(body));
+  if (chat.last && isReassignment(chat.last)) {
+    chat.last = (await tables.findLast(chat.id, (row) => !isQuiet(row.body) && !isReassignment(row))) ?? chat.last;
+  }
   chat.time = Math.max(chat.last?.time ?? chat.time, timeOf(chat.sealed?.at(-1)?.clock ?? "0"));
 
   let newest = chat.last;

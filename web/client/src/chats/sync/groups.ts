@@ -2,7 +2,7 @@
 import type { HistoryPage } from "../../groups.js";
 import type { Group } from "../../types.js";
 import type { Model } from "../model.js";
-import { adoptGroup } from "../rules/groups.js";
+import { adoptGroup, leave } from "../rules/groups.js";
 import { isChannel } from "../rules/kinds.js";
 import { record } from "../rules/record.js";
 import type { Chat } from "../rules/rows.js";
@@ -28,7 +28,7 @@ export async function refreshGroup(model: Model, id: string): Promise<void> {
     await storeGroups(model, [await model.client.groups.get(id)]);
   } catch (error) {
     if (!isGone(error)) throw error;
-    if (model.chats.has(id)) await model.update(id, (chat) => (chat.left = true));
+    if (model.chats.has(id)) await model.update(id, (chat) => leave(chat, chat.ended));
   }
 }
 
