@@ -181,7 +181,8 @@ class Session:
             if not self.closing:
                 _log.exception("the handler has raised for message %s", item["message"]["id"])
         with suppress(RookeryError):  # the handle is closed
-            self.immediate("handled", number=item["handle"], error=failure, reason=reason, code=code)
+            number = item["handle"]
+            self.immediate("handled", number=number, error=failure, reason=reason, code=code)
 
     def check_receiver(self, receiver: object) -> None:
         if self.start_handler:
