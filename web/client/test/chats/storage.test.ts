@@ -9,7 +9,7 @@ import type { RookeryError, Store } from "../../src/index.js";
 import { devices } from "../../src/login.js";
 import { memoryStore } from "../../src/store.js";
 import { FakeClient, settled } from "./fake-client.js";
-import { ownStore, tabsInMemory } from "./stores.js";
+import { ownStore } from "./stores.js";
 import { from, stamp, text } from "./testing.js";
 
 const says = (user: string, order: number) => from(user, order, text(`${user} ${order}`), undefined, user);
