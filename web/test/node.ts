@@ -22,6 +22,8 @@ export interface TestNode {
   log(): string;
   /** Sends SIGKILL, and waits for the process to end. */
   kill(): Promise<void>;
+  /** Sends SIGSTOP, so that the node keeps its connections and answers nothing. */
+  freeze(): void;
   /** Starts the node again, with the same addresses and data. */
   start(): Promise<void>;
   /** Makes a backup. The returned function kills the node, and replaces its data with that backup. */
@@ -107,6 +109,7 @@ export async function startNode({ args = [], program = binary, ...given }: { arg
         await promisify(execFile)(program, ["restore", "--from", file, "--data", node.data]);
       };
     },
+    freeze: () => void child?.kill("SIGSTOP"),
     async kill() {
       if (!child || !running()) return;
       killNow();

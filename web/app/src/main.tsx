@@ -3,7 +3,7 @@ import { RookeryError } from "@rookery/client";
 import { render, type VNode } from "preact";
 import { startAnnouncements } from "./chat/announcements";
 import { acceptHistories } from "./encryption/inbox";
-import { firstKeys, startEncryption } from "./encryption/state";
+import { firstKeys, noticeApprovals, startEncryption } from "./encryption/state";
 import { dataCleared } from "./history/database";
 import { Login } from "./Login";
 import { noteAccepted, setContact } from "./panels/lists";
@@ -56,6 +56,7 @@ async function start(): Promise<void> {
     onStored(events) {
       acceptHistories(events);
       answerMarks(events);
+      noticeApprovals(events);
     },
     onUnread: plugins.onMessage,
     onListed: noteAccepted,

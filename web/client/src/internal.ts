@@ -35,6 +35,7 @@ export { resultOf } from "./indexeddb.js";
 export { get, keys } from "./store.js";
 
 // The server's state, for searches, exports, and the app's own lists of contacts and blocks.
+export { erasers } from "./receivers.js";
 export { acceptsAsContact, markAccepted, markKnown, requesterOf, settleRequests } from "./chats/requests.js";
 export { fetchedMessage, type Side } from "./chats/rules/pages.js";
 export { refreshGroup } from "./chats/sync/groups.js";

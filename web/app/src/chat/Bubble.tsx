@@ -6,7 +6,7 @@ import { LostChanges, Outlook, Unreadable } from "../encryption/unreadable";
 import { plugins } from "../plugins";
 import { chatOf, isChannel, summaryOf, whyReadOnly } from "../state/chats";
 import { openChat, wantedMessage } from "../state/navigation";
-import { nameOf } from "../state/people";
+import { isFormerOwner, nameIn } from "../state/people";
 import { retry } from "../state/sending";
 import { me } from "../state/session";
 import { isStarred } from "../state/stars";
@@ -82,7 +82,7 @@ export function Bubble({ message, album, first, last, wanted, tick }: BubbleProp
   const poll = pollOf(message);
   const card = plugins.card?.(message);
   const text = poll || card ? "" : shownText(textOf(body));
-  const name = own ? t("You") : nameOf(from);
+  const name = own ? t("You") : nameIn(message);
   const { time } = album?.at(-1) ?? message;
   const photos = isFile(body) && album;
   const summary = photos ? `${plural(photos.length, "{count} photo", "{count} photos")} ${text}` : summaryOf(message, messages.length);
@@ -99,8 +99,8 @@ export function Bubble({ message, album, first, last, wanted, tick }: BubbleProp
     <article class={`message ${own ? "own" : ""} ${first ? "first" : ""} ${named ? "named" : ""}`} data-id={id} data-album={album && ids}>
       {selecting && <MessageChoice messages={messages} />}
       {named && first && (
-        <button type="button" class="message-avatar" tabIndex={-1} aria-label={t("Write to {name}", { name: nameOf(from) })} title={from} onClick={() => openChat(from)}>
-          <Avatar id={from} size={30} />
+        <button type="button" class="message-avatar" tabIndex={-1} aria-label={t("Write to {name}", { name })} title={from} onClick={() => openChat(from)}>
+          <Avatar id={from} size={30} former={isFormerOwner(from, message)} />
         </button>
       )}
       <div class="message-body" inert={selecting && !photos}>

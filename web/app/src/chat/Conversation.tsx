@@ -27,10 +27,13 @@ const Gallery = lazy(() => import("./collections").then((m) => m.Gallery), () =>
 const Starred = lazy(() => import("./collections/Starred").then((m) => m.Starred), () => closePanel("details"));
 const Export = lazy(() => import("./collections").then((m) => m.Export), closeDialog);
 
+function whyMissing(id: string): string {
+  return chatOf(id)?.last ? t("This account was deleted.") : t("There is no account with the username “{id}”. Usernames are case-sensitive.", { id });
+}
+
 export function Conversation({ id }: { id: string }) {
   const [dragging, setDragging] = useState(false);
-  const missing = !isGroup(id) && profileOf(id).missing;
-  const reason = missing ? t("There is no account with the username “{id}”. Usernames are case-sensitive.", { id }) : whyReadOnly(id);
+  const reason = !isGroup(id) && profileOf(id).missing ? whyMissing(id) : whyReadOnly(id);
   const notice = reason ? <p>{reason}</p> : plugins.composerNotice(id);
   useEffect(() => {
     // No event reports a channel's number of subscribers. Offline, the stored one will do.

@@ -1,6 +1,6 @@
 import type { Message } from "../../../client/src/internal";
 import { summaryOf } from "../state/chats";
-import { nameOf } from "../state/people";
+import { nameIn } from "../state/people";
 import { selection, toggleSelected } from "./selection";
 
 /** The checkbox that selects a message, or all photos of an album. */
@@ -12,7 +12,7 @@ export function MessageChoice({ messages }: { messages: Message[] }) {
   return (
     <label class="message-choice">
       <input
-        type="checkbox" class="message-check" aria-label={`${nameOf(first.from)}: ${summaryOf(first, ids.length)}`}
+        type="checkbox" class="message-check" aria-label={`${nameIn(first)}: ${summaryOf(first, ids.length)}`}
         checked={count === ids.length} indeterminate={count > 0 && count < ids.length} onChange={() => toggleSelected(ids)}
       />
     </label>

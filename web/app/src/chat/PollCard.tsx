@@ -34,7 +34,7 @@ export function PollCard({ message, poll, writable }: { message: Message; poll: 
           <progress aria-hidden max={voters || 1} value={users.length} />
         </label>
       ))}
-      {mayLackVotes(message, chatOf(message.chat)?.outsideAt) && <span class="hint">{t("Some earlier votes may be missing on this device.")}</span>}
+      {mayLackVotes(message, chatOf(message.chat)?.marks?.["outside"]) && <span class="hint">{t("Some earlier votes may be missing on this device.")}</span>}
       <button type="button" class="link-button" onClick={() => showDetails(message)}>{t("View votes")}</button>
     </div>
   );

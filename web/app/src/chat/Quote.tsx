@@ -2,7 +2,7 @@ import { useEffect, useState } from "preact/hooks";
 import { isFile, type Message } from "../../../client/src/internal";
 import { onChange } from "../history/database";
 import { getMessage } from "../history/queries";
-import { nameOf } from "../state/people";
+import { nameIn } from "../state/people";
 import { me, serverHistory } from "../state/session";
 import { colorOf } from "../text/format";
 import { t } from "../text/language";
@@ -27,7 +27,7 @@ export function Quote({ chat, id }: { chat: string; id: string }) {
   if (typeof message !== "object") return <span class="quote">{message && <span class="muted">{serverHistory.value ? t("An earlier message") : t("The original message is not on this device")}</span>}</span>;
   return (
     <span class={`quote color-${colorOf(message.from)}`}>
-      <bdi class="sender ellipsis">{message.from === me() ? t("You") : nameOf(message.from)}</bdi>
+      <bdi class="sender ellipsis">{message.from === me() ? t("You") : nameIn(message)}</bdi>
       <span class="muted ellipsis">
         <Summary message={message} />
       </span>

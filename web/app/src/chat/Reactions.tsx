@@ -1,5 +1,5 @@
 import { choicesIn, countReactions, pollOf, type Message } from "../../../client/src/internal";
-import { nameOf } from "../state/people";
+import { nameIn } from "../state/people";
 import { me } from "../state/session";
 import { t } from "../text/language";
 import { react } from "./actions";
@@ -11,7 +11,7 @@ export function Reactions({ message, writable }: { message: Message; writable: b
   return (
     <div class="reactions" role="group" aria-label={t("Reactions")}>
       {reactions.map(({ emoji, users }) => {
-        const names = users.slice(0, 10).map((user) => (user === me() ? t("You") : nameOf(user))).join(", ");
+        const names = users.slice(0, 10).map((user) => (user === me() ? t("You") : nameIn(message, user))).join(", ");
         return (
           <button key={emoji} type="button" aria-pressed={users.includes(me())} title={names} disabled={!writable || Boolean(poll)} onClick={() => react(message, emoji)}>
             <bdi class="ellipsis">{emoji}</bdi>

@@ -1,6 +1,6 @@
 // What this tab knows about encryption. The answers come from the client, which may have to wait for the server.
 import { computed, effect, signal, untracked } from "@preact/signals";
-import { RookeryError, type EncryptionStatus } from "@rookery/client";
+import { RookeryError, type EncryptionStatus, type StoredEvent } from "@rookery/client";
 import { isGroup } from "../../../client/src/internal";
 import { write } from "../history/database";
 import { messagesFrom } from "../history/queries";
@@ -100,6 +100,13 @@ function showTrust(): void {
 /** A sign-up ends when others can encrypt for the new user. If the server is slow, the client goes on trying after that. */
 export async function firstKeys(): Promise<void> {
   await client().encryption.status({ cached: true, signal: AbortSignal.timeout(firstKeysMs) }).catch(() => undefined);
+}
+
+/** No event reports that a recovery key or a third device has approved a device. That device then asks for the marks. */
+export function noticeApprovals(events: StoredEvent[]): void {
+  const unapproved = [...keylessDevices.peek(), ...(deviceStatus.peek()?.waiting ?? []).map(({ device }) => device)];
+  const senders = events.flatMap((event) => (event.type === "message" ? [event.message.from] : []));
+  if (senders.some(({ user, device }) => user === me() && unapproved.includes(device))) trustChanged();
 }
 
 export function startEncryption(): void {

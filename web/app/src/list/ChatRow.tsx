@@ -5,7 +5,7 @@ import { openReport } from "../encryption/reports";
 import { chatTitle, isChannel } from "../state/chats";
 import { draftOf } from "../state/drafts";
 import { openChat, openChatId } from "../state/navigation";
-import { nameOf, typingText } from "../state/people";
+import { nameIn, typingText } from "../state/people";
 import { me } from "../state/session";
 import { formatWhen } from "../text/format";
 import { plural, t } from "../text/language";
@@ -90,7 +90,7 @@ function Preview({ chat, current }: { chat: Chat; current: boolean }) {
       {spoken && last.from === me() && <Ticks tick={tickOf(last, chat)} message={last} />}
       {spoken && last.from !== me() && isGroup(id) && !isChannel(id) && (
         <>
-          <bdi>{nameOf(last.from)}</bdi>:{" "}
+          <bdi>{nameIn(last)}</bdi>:{" "}
         </>
       )}
       {last && <Summary message={album[0] ?? last} count={album.length} />}

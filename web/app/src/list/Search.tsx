@@ -7,7 +7,7 @@ import { searchText } from "../text/searchText";
 import { chatList, chatSearchText, chatTitle } from "../state/chats";
 import { closePanel, openChat, searchHit } from "../state/navigation";
 import { noteHistoryOff, patiently, unknownHits } from "../state/past";
-import { mentionName, nameOf } from "../state/people";
+import { mentionName, nameIn } from "../state/people";
 import { client, me, online, serverHistory } from "../state/session";
 import { describeWarning } from "../text/describe";
 import { formatWhen } from "../text/format";
@@ -148,7 +148,7 @@ function Hits({ messages, query, note, inChat }: { messages: Message[]; query: s
     <ul class="rows" aria-label={t("Matching messages")}>
       {messages.map((message) => {
         const [before, match, after] = excerpt(nameMentions(searchText(message.body), message.mentions, mentionName), word);
-        const sender = message.from === me() ? t("You") : nameOf(message.from);
+        const sender = message.from === me() ? t("You") : nameIn(message);
         return (
           <li key={`${message.chat} ${message.id}`}>
             <button type="button" class="row" onClick={() => open(message)}>

@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import { plugins } from "../plugins";
 import { RecoveryOffer, RecoveryWarning } from "../recovery/banners";
-import { leaveWithoutServer } from "../recovery/leave";
+import { leaveWithoutServer, patienceMs } from "../recovery/leave";
 import { host } from "../site";
 import { chatList, isStranger } from "../state/chats";
 import { connection, may, mayFindPeople, me } from "../state/session";
@@ -26,7 +26,8 @@ const SearchResults = lazy(() => import("./Search").then((m) => m.SearchResults)
 
 /** The dialog's code may be out of reach, as the server is. */
 function askToLogOut(): void {
-  attempt(import("../recovery/LogOut").then(({ LogOut }) => showDialog(<LogOut />), leaveWithoutServer));
+  const late = new Promise<never>((_, reject) => setTimeout(reject, patienceMs));
+  attempt(Promise.race([import("../recovery/LogOut"), late]).then(({ LogOut }) => showDialog(<LogOut />), leaveWithoutServer));
 }
 
 export function Sidebar() {

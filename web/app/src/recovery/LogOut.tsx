@@ -23,7 +23,7 @@ import { closeDialog, Dialog } from "../ui/Dialog";
 import { attempt } from "../ui/toast";
 import { filesChecked, findLosses, holdersAmong, type Holder, type Losses } from "./copies";
 import { MakeKey } from "./create";
-import { leaveWithoutServer } from "./leave";
+import { leaveWithoutServer, patienceMs } from "./leave";
 import { keepMarks } from "./marks";
 import { keyUnsaved, refreshVault, vault } from "./state";
 
@@ -164,6 +164,14 @@ export function LogOut() {
   useEffect(() => onChange(recount), []);
   useEffect(() => client().onAny(({ type }) => ["queued", "sent", "failed"].includes(type) && recount()), []);
   const [leaving, setLeaving] = useState(false);
+  const waiting = !findings || leaving;
+  const [slow, setSlow] = useState(false);
+  useEffect(() => {
+    const timer = waiting ? setTimeout(() => setSlow(true), patienceMs) : undefined;
+    return () => clearTimeout(timer);
+  }, [waiting]);
+  // A warning that the server is silent comes with the offer too, so that the user need not wait again.
+  const offersErasure = slow && (waiting || findings === unanswered);
   const { value: endSession } = useLoad(findProviderLogout);
   const alsoAtProvider = useRef<HTMLInputElement>(null);
   const cancel = useRef<HTMLButtonElement>(null);
@@ -209,10 +217,11 @@ export function LogOut() {
           {t("Also log out of my company account")}
         </label>
       )}
+      {offersErasure && <button type="button" class="button" onClick={() => attempt(leaveWithoutServer())}>{t("Log out without the server")}</button>}
       <div class="actions">
         <button ref={cancel} type="button" class="button" autofocus disabled={leaving} onClick={closeDialog}>{t("Cancel")}</button>
-        <button type="button" class="button danger" disabled={!findings || leaving} onClick={start}>
-          {(!findings || leaving) && <span class="spinner" />}
+        <button type="button" class="button danger" disabled={waiting} onClick={start}>
+          {waiting && <span class="spinner" />}
           {t("Log out")}
         </button>
       </div>

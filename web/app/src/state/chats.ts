@@ -12,7 +12,7 @@ import { attempt, toast, toastError } from "../ui/toast";
 import { reportArrivals } from "./arrivals";
 import { draftOf, updateDraft } from "./drafts";
 import { keyedSignals } from "./keyed";
-import { mentionName, nameOf, startPeople } from "./people";
+import { mentionName, nameIn, nameOf, startPeople } from "./people";
 import { client, deletionsKey, eraseAccount, me, notes } from "./session";
 
 let opened: Chats | undefined;
@@ -73,7 +73,7 @@ export function chatSearchText(id: string): string {
 /** A message as one line, or the album of `count` messages that it begins. */
 export function summaryOf(message: Message, count = 1): string {
   if (count > 1 && !sdk.textOf(message.body)) return countAlbum(message, count, me());
-  return describeMessage(message, { me: me(), nameOf, channel: isChannel(message.chat) }, mentionName);
+  return describeMessage(message, { me: me(), nameOf: (user) => nameIn(message, user), channel: isChannel(message.chat) }, mentionName);
 }
 
 /** Why the user cannot send to a group, or nothing. */

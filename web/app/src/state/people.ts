@@ -1,7 +1,7 @@
 // Profiles, presence and typing of other users.
 import { effect } from "@preact/signals";
 import type { Presence } from "@rookery/client";
-import { isUserId, peopleOf, typingOf, type Person } from "../../../client/src/internal";
+import { isUserId, peopleOf, typingOf, type Message, type Person } from "../../../client/src/internal";
 import { model, request } from "../history/database";
 import { daysAgo, formatDay, formatTime } from "../text/format";
 import { plural, t } from "../text/language";
@@ -29,6 +29,18 @@ export function profileOf(user: string): Person {
 
 export function nameOf(user: string): string {
   return profileOf(user).name?.trim() || user;
+}
+
+/** Whether a row means an earlier owner of this user's name. Only a sender's device tells for sure. */
+export function isFormerOwner(user: string, { from, device, time }: Message): boolean {
+  const { owner } = profileOf(user);
+  if (!owner) return false;
+  return user === from && device ? device < owner.firstDevice : time < owner.seenAt;
+}
+
+/** The name that a row shows for a user. An earlier owner's display name is gone with the account. */
+export function nameIn(message: Message, user = message.from): string {
+  return isFormerOwner(user, message) ? user : nameOf(user);
 }
 
 /** The display name, if it is known without a request. */

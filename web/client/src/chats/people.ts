@@ -26,6 +26,8 @@ export interface Person {
   picture?: string;
   about?: string;
   bot?: boolean;
+  /** If the name has had an earlier owner: this owner's first device, and when this device learnt of the change. */
+  owner?: { firstDevice: number; seenAt: number };
   /** The server has no such user. */
   missing?: boolean;
   /** It is 0 once the user has written, because the profile may have changed with that. */
@@ -158,6 +160,9 @@ class People {
       const { name, picture, about, bot, firstDevice } = await this.#model.client.account.profile(user);
       this.#model.attempt(noteFirstDevice(this.#model, user, firstDevice));
       person = { user, name, picture, about, bot };
+      const known = this.store.get(user)?.owner;
+      if (firstDevice)
+        person.owner = known?.firstDevice === firstDevice ? known : { firstDevice, seenAt: this.#model.serverTime() };
     } catch (error) {
       const known = this.store.get(user);
       if (hasCode(error, "permission_denied")) {

@@ -23,7 +23,7 @@ async function chatWithAnn(t: TestContext, firstDevice?: number) {
     const ids = timeline.getSnapshot().messages.map(({ id }) => id);
     return { ids, request: chats.list.getSnapshot()[0]?.request, read: client.server.read };
   };
-  return { client, timeline, shown };
+  return { client, chats, timeline, shown };
 }
 
 test("the next owner's messages are a request, below a notice", async (t) => {
@@ -43,6 +43,21 @@ test("the next owner's messages are a request, below a notice", async (t) => {
   await client.setState({});
   assert.deepEqual((await shown()).ids, ids.slice(0, -1));
 });
+
+for (const accepts of [false, true]) {
+  test(`the next owner's timer ${accepts ? "applies after accepting" : "spares an answer"}`, async (t) => {
+    const { client, chats, timeline } = await chatWithAnn(t, 3);
+    await client.deliver(byDevice(3, 4, { type: "timer", seconds: 30 }), byDevice(3, 5));
+    await timeline.markRead();
+    assert.equal(chats.list.getSnapshot()[0]?.timerSeconds, 0);
+
+    if (accepts) await timeline.accept();
+    await Promise.all([timeline.send("who"), timeline.send("are you")]);
+    const sent = client.outbox.map(({ content }) => (content.type === "timer" ? content.seconds : content.type));
+    assert.deepEqual(sent, accepts ? ["text", "text"] : [0, "text", "text"]);
+    if (accepts) assert.equal(chats.list.getSnapshot()[0]?.timerSeconds, 30);
+  });
+}
 
 test("a friend's new device is no stranger", async (t) => {
   const { client, timeline, shown } = await chatWithAnn(t);

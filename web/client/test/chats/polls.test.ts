@@ -34,8 +34,8 @@ test("only a large poll from the server's history, or one from before an absence
       mayLackVotes({ position, fetched: true, reactions: votes(128) }),
       mayLackVotes({ position, fetched: true, reactions: votes(127) }),
       mayLackVotes({ position, reactions: votes(300) }),
-      mayLackVotes({ position }, "0000000000030000"),
-      mayLackVotes({ position }, "0000000000010000"),
+      mayLackVotes({ position }, 3),
+      mayLackVotes({ position }, 1),
     ],
     [true, false, false, true, false],
   );

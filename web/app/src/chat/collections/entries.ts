@@ -1,7 +1,7 @@
 // What the entries of the gallery and of the starred messages have in common.
 import type { Message } from "../../../../client/src/internal";
 import { openChat, uncoverChat } from "../../state/navigation";
-import { nameOf } from "../../state/people";
+import { nameIn } from "../../state/people";
 import { me } from "../../state/session";
 import { t } from "../../text/language";
 
@@ -10,6 +10,6 @@ export function goTo({ chat, id }: Message): void {
   openChat(chat, id);
 }
 
-export function sender({ from }: Message): string {
-  return from === me() ? t("You") : nameOf(from);
+export function sender(message: Message): string {
+  return message.from === me() ? t("You") : nameIn(message);
 }

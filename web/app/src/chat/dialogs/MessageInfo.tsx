@@ -1,7 +1,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { choicesIn, countReactions, countVotes, isGroup, pollOf, tickOf, type Message } from "../../../../client/src/internal";
 import { chatOf, isChannel } from "../../state/chats";
-import { knownName, nameOf } from "../../state/people";
+import { knownName, nameIn, nameOf } from "../../state/people";
 import { client, me } from "../../state/session";
 import { describeError } from "../../text/errors";
 import { formatList, formatMoment } from "../../text/format";
@@ -34,7 +34,7 @@ export function MessageInfo({ message: opened }: { message: Message }) {
   }, [order]);
 
   const when = (time: number) => formatMoment(time);
-  const facts = [[t("From"), `${isolate(nameOf(from))} (${from})`], [t("Time"), when(time)]];
+  const facts = [[t("From"), `${isolate(nameIn(message))} (${from})`], [t("Time"), when(time)]];
   if (from === me()) facts.push([t("of a message|Status"), states[tickOf(message, chatOf(chat))]]);
   if (expiresAt) facts.push([t("Disappears"), when(expiresAt)]);
   if (unreadableFor.length > 0) facts.push([t("Could not read it"), names(unreadableFor)]);

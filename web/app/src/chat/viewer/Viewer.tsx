@@ -4,7 +4,7 @@ import { isFile, type Message } from "../../../../client/src/internal";
 import { Warning } from "../../encryption/marks";
 import { getMessage } from "../../history/queries";
 import { uncoverChat } from "../../state/navigation";
-import { nameOf } from "../../state/people";
+import { isFormerOwner, nameIn } from "../../state/people";
 import { me, online } from "../../state/session";
 import { describeError } from "../../text/errors";
 import { formatMoment } from "../../text/format";
@@ -105,8 +105,8 @@ export function Viewer({ first }: { first: Message }) {
   const long = (media.height ?? 0) > 3 * (media.width ?? Infinity);
   return (
     <Dialog
-      class="viewer" title={from === me() ? t("You") : nameOf(from)} subtitle={formatMoment(time)}
-      picture={<Avatar id={from} size={40} />} actions={<Actions message={message} media={media} />}
+      class="viewer" title={from === me() ? t("You") : nameIn(message)} subtitle={formatMoment(time)}
+      picture={<Avatar id={from} size={40} former={isFormerOwner(from, message)} />} actions={<Actions message={message} media={media} />}
     >
       <div ref={stage} class="viewer-stage" role="group" aria-label={t("Photo")} tabIndex={0} autofocus>
         {url ? <img key={id} class={long ? "long" : ""} src={url} alt={media.caption || t("Photo")} draggable={false} onError={unreadable} /> : error ? <p role="alert">{error}</p> : <Spinner />}

@@ -1,6 +1,6 @@
 // Records the changes of a group.
 import type { Group, GroupEvent, GroupSettings } from "../../types.js";
-import { beginRequest, endRequest } from "./marks.js";
+import { beginRequest, endRequest, noteOutside } from "./marks.js";
 import { endWarnings } from "./notices.js";
 import { noteEncryptedSince } from "./plaintext.js";
 import { clockOf, localPosition, positionAt } from "./positions.js";
@@ -24,17 +24,13 @@ export async function recordGroupEvent(records: Records, event: GroupEvent, sour
 
   chat.noticedAt ??= records.serverTime();
   if (source === "live") await applyEvent(records, chat, event);
-  if (change.type === "removed" && change.users.includes(records.me)) noteOutside(chat, clock);
+  if (change.type === "removed" && change.users.includes(records.me)) noteOutside(chat, time);
   chat.hidden = declinesRequest(chat, event, records.me);
 
   const position = positionAt(clock, order, by);
   const body = { type: "event", change } as const;
   const notice = { chat: chat.id, id, from: by, order, time, position, body, revision: 0 };
   await records.put(source === "live" ? notice : { ...notice, fetched: true });
-}
-
-function noteOutside(chat: Chat, clock: string): void {
-  if (clock > (chat.outsideAt ?? "")) chat.outsideAt = clock;
 }
 
 function isRepeated(stored: Message | undefined, source: Source): boolean {
@@ -82,7 +78,7 @@ export function leave(chat: Chat, how: Chat["ended"]): void {
 
 /** The server may have messages and timers from the time when the user was no member. */
 async function join(records: Records, chat: Chat, event: GroupEvent): Promise<void> {
-  if (chat.left) noteOutside(chat, event.clock);
+  if (chat.left) noteOutside(chat, event.time);
   chat.left = false;
   chat.ended = undefined;
   chat.spans = undefined;

@@ -4,6 +4,7 @@
 // The marks of any chat:
 // - pin, archive, unread and star:MESSAGE are the user's choices.
 // - request says that a stranger has added the user to a group. Reading or writing raises the value by 1.
+// - outside is the time at which the user was last known to be no member of a group.
 // - delivered, read and undelivered:FIRST occur only in the header of a history file. The value is the last order that the receipt covers.
 //
 // The marks of the user's own conversation:
@@ -59,6 +60,11 @@ export function beginRequest(chat: Chat, addedBy: string, time: number): void {
 /** Makes a direct chat a request of the name's next owner. Each device derives the same value, as for a group. */
 export function beginOwnersRequest(chat: Chat, firstDevice: number): void {
   raise(chat, "owner", 2 * firstDevice + 1);
+}
+
+/** It is a mark so that it travels with a history, whose polls may lack the votes from that time. */
+export function noteOutside(chat: Chat, time: number): void {
+  raise(chat, "outside", time);
 }
 
 /** Notes that the user has accepted a conversation, in a way that the other devices see for themselves. */

@@ -1,6 +1,6 @@
 // A poll is a text of a fixed form, and a vote is a reaction to it, as docs/reference/content.md describes.
 // So every client can show one and vote, and whatever keeps or moves messages does the same for polls.
-import { clockOf } from "./positions.js";
+import { timeOf } from "./positions.js";
 import type { Message } from "./rows.js";
 
 export interface Poll {
@@ -47,8 +47,8 @@ export function countVotes(poll: Poll, reactions: Message["reactions"] = []): { 
 /** The server's history keeps 256 reactions or 32 KiB of them. This many votes fit even with long user ids. */
 const votesSurelyKept = 128;
 
-/** A device gets no votes while its user is no member. `outsideAt` is that of the chat. */
-export function mayLackVotes(poll: Pick<Message, "position" | "fetched" | "reactions">, outsideAt = ""): boolean {
+/** A device gets no votes while its user is no member. `outsideAt` is the chat's mark `outside`. */
+export function mayLackVotes(poll: Pick<Message, "position" | "fetched" | "reactions">, outsideAt = 0): boolean {
   const { position, fetched = false, reactions = [] } = poll;
-  return clockOf(position) < outsideAt || (fetched && reactions.length >= votesSurelyKept);
+  return timeOf(position) < outsideAt || (fetched && reactions.length >= votesSurelyKept);
 }

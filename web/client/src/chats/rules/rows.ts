@@ -86,8 +86,6 @@ export interface Listing {
   ended?: "closed" | "deleted" | "removed";
   /** When one of the chat's messages last failed, by the device's clock. */
   failedAt?: number;
-  /** The clock at which the user was last known to be no member. A poll from before may lack votes. */
-  outsideAt?: string;
   /** Off the list, until the next message. */
   hidden?: boolean;
   /** The user has not accepted this chat yet. For a group, it follows the mark `request`. */
@@ -156,6 +154,8 @@ export interface Timers {
   timerKnown?: boolean;
   /** Since the last timer, someone has come who lacks it (`untold`), or this device may have missed one (`unsure`). */
   timerState?: "untold" | "unsure";
+  /** The position at which the name's next owner came. Later timers wait until the user accepts that person. */
+  ownerSince?: string;
 }
 
 /** What the encryption has shown; see notices.ts. */

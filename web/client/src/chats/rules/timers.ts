@@ -3,8 +3,9 @@
 import { isGroup } from "../../ids.js";
 import type { GroupTimer } from "../../types.js";
 import { isNotice } from "./kinds.js";
+import { hasMark } from "./marks.js";
 import { byPosition, chatEnd, shiftClock, timeOf } from "./positions.js";
-import type { Chat, Message, Records, Timers } from "./rows.js";
+import type { Chat, Marks, Message, Records, Timers } from "./rows.js";
 
 const maxTimers = 64;
 const maxAheadMs = 3_600_000;
@@ -42,8 +43,18 @@ export function hasTimer(chat: Timers, clock: string): boolean {
   return chat.timers.some(({ position }) => position.startsWith(clock));
 }
 
-/** The seconds after which a message at this position disappears, or 0. The default position is a new message's. */
-export function timerAt(chat: Timers | undefined, position = chatEnd): number {
+/** The position whose timer applies to what the user writes now. */
+function ownPosition(chat: (Timers & Marks) | undefined): string {
+  return (hasMark(chat, "owner") ? chat?.ownerSince : undefined) ?? chatEnd;
+}
+
+/** Whether a name's next owner, whom the user has not accepted, has changed the timer. */
+export function hasUnacceptedTimer(chat: Chat | undefined): boolean {
+  return timerAt(chat) !== timerAt(chat, chatEnd);
+}
+
+/** The seconds after which a message at this position disappears, or 0. The default is for the user's next message. */
+export function timerAt(chat: (Timers & Marks) | undefined, position = ownPosition(chat)): number {
   return chat?.timers.findLast((timer) => timer.position < position)?.seconds ?? 0;
 }
 

@@ -8,7 +8,7 @@ import { findMentions } from "../rules/mentions.js";
 import { mayChange } from "../rules/permissions.js";
 import { lacksKeys } from "../rules/plaintext.js";
 import type { Message } from "../rules/rows.js";
-import { timerAt, ttlOfChange, untoldTimer } from "../rules/timers.js";
+import { hasUnacceptedTimer, timerAt, ttlOfChange, untoldTimer } from "../rules/timers.js";
 import { recordQueued } from "../rules/unsent.js";
 import { isFinal } from "../tasks.js";
 import { checkPlaintext } from "./plaintext.js";
@@ -51,6 +51,7 @@ export class Queue {
     const model = this.#model;
     const chat = model.chats.get(conversation);
     if (content.type === "timer") this.#replacedTimers.set(conversation, chat?.timers.at(-1)?.position);
+    else this.#restoreTimer(conversation, after);
     if (!changesOthers(content)) this.#repeatTimer(conversation, after);
 
     // A timer or a deletion must arrive however late.
@@ -85,6 +86,14 @@ export class Queue {
         if (!isFinal(error)) this.#offeredTimers.delete(group);
       }
     });
+  }
+
+  /** An answer to a name's next owner keeps the user's timer. Setting that again tells all devices and the vault. */
+  #restoreTimer(conversation: string, after?: string): void {
+    const chat = this.#model.chats.get(conversation);
+    if (!hasUnacceptedTimer(chat) || this.#replacedTimers.get(conversation) === chat?.timers.at(-1)?.position) return;
+    const content = { type: "timer", seconds: timerAt(chat) } as const;
+    this.#model.attempt(this.#enqueue({ conversation, id: newId(), content, after }));
   }
 
   /** Sets the timer again for someone who lacks it. */

@@ -1,7 +1,7 @@
 // Notices that a direct chat's name has another owner. The numbers of a name's devices go on rising from one
 // account to the next, and a profile names the lowest of the present account.
 import type { Model } from "../model.js";
-import { beginOwnersRequest, endRequest } from "../rules/marks.js";
+import { beginOwnersRequest, endRequest, hasMark } from "../rules/marks.js";
 import { chatStart, clockOf, localPosition, shiftClock, timeOf } from "../rules/positions.js";
 import type { Chat, Message } from "../rules/rows.js";
 import type { Writer } from "../storage/writer.js";
@@ -43,6 +43,7 @@ async function compareOwners(writer: Writer, chat: Chat, firstDevice = 1): Promi
   const body = { type: "trust", change: "nextOwner" } as const;
   await writer.put({ ...place, id: `owner:${firstDevice}`, from: chat.id, body });
 
+  if (!chat.ownerSince || !hasMark(chat, "owner")) chat.ownerSince = position;
   beginOwnersRequest(chat, firstDevice);
   const answered = messages.some(
     (message) => message.from === writer.me && !message.state && message.position > position,
