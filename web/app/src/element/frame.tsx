@@ -135,7 +135,9 @@ function followConnection(owner: Host, device: "stored" | "new"): void {
 }
 
 function stop(owner: Host, error: unknown): void {
-  screen.value = { stopped: describeError(error) };
+  // A failure of getToken is the page's own mistake, and its developer needs the cause.
+  const isFromGetToken = error instanceof RookeryError && error.code === "token";
+  screen.value = { stopped: isFromGetToken ? error.message : describeError(error) };
   owner.report(error);
 }
 
