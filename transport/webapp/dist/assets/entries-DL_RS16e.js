@@ -1,1 +1,0 @@
-import{Dn as e,Nn as t,Yr as n,ur as r,yn as i}from"./main-D61uuoCf.js";function a({chat:n,id:r}){t(),e(n,r)}function o({from:e}){return e===r()?n(`You`):i(e)}export{o as n,a as t};

@@ -1,1 +1,0 @@
-export{ii as countStored}from"./main-D61uuoCf.js";

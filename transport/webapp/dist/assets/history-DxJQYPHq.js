@@ -1,1 +1,0 @@
-import{Rt as e,Xr as t}from"./main-D61uuoCf.js";import{a,i,o,s}from"./history-DZlnQ8Ma.js";var r=`timers.jsonl`,n=(e,t)=>e.time-t.time,c=e=>a(t(),e),l=e=>s(t(),e),u=()=>i(t());function d(a,i){for(let{device:t,finished:a}of e.all())a&&e.set(t,void 0);return o(t(),a,i)}export{l as a,d as i,u as n,r as o,c as r,n as t};

@@ -1,1 +1,0 @@
-import{t}from"./account-C-idpCBI.js";import{Sr as e,Vn as r}from"./main-D61uuoCf.js";import{n,t as i}from"./provider-AQXQB4e9.js";async function a(a){let o=n();o?.attempt?.purpose===`delete`&&r(e(t,{issuerToken:(await i(a,o)).issuerToken}))}export{a as resume};

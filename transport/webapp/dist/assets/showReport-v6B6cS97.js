@@ -1,2 +1,0 @@
-const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["./Report-DYFfwW2F.js","./main-D61uuoCf.js","./rolldown-runtime-BLXQ4ufn.js","./index-Dr3pfMeq.js","./main-UPkE235z.css","./parts-DhKBSSIk.js","./parts-BWE6nTQJ.css"])))=>i.map(i=>d[i]);
-import{$t as e,Ln as t,Sr as i,Vn as r}from"./main-D61uuoCf.js";import{n}from"./index-Dr3pfMeq.js";var a=e(()=>n(()=>import(`./Report-DYFfwW2F.js`).then(e=>()=>e.Report),__vite__mapDeps([0,1,2,3,4,5,6]),import.meta.url),t);function o(e,t,n){r(i(a,{user:e,chat:t,message:n}))}export{o as t};
