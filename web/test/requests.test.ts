@@ -62,7 +62,8 @@ async function call(token: string | undefined, method: string, path: string, bod
 before(async () => {
   // The page's clock runs ahead, so a short heartbeat would time out.
   [node, browser] = await Promise.all([startNode({ args: ["--shards", "1", "--heartbeat", "1d", "--heartbeat-max", "1d"] }), startBrowser(), once(proxy.listen(0, "127.0.0.1"), "listening")]);
-  ana = await AppPage.open(browser, `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`, { serviceWorkers: "block" });
+  const viewport = { width: 1000, height: 100 * chats }; // the app draws only the rows near the screen
+  ana = await AppPage.open(browser, `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`, { serviceWorkers: "block", viewport });
   await ana.page.clock.install();
   // Random waits are then long, so that none ends while requests are counted.
   await ana.page.addInitScript("Math.random = () => 0.99");
