@@ -125,9 +125,37 @@ func (j *listedReceiptJSON) receipt() *ListedReceipt {
 }
 
 // readConversations reads the list to its end, or until it has limit items if that is not 0.
+// A conversation that gets a message moves ahead of the pages that are still to come, so a long
+// list's beginning is read again.
 func (c *Client) readConversations(ctx context.Context, what string, query url.Values, limit int) (Inbox, error) {
-	var inbox Inbox
-	err := c.readPages(ctx, func(after string) (page, error) {
+	all, pages, err := c.readConversationPages(ctx, what, query, limit, func(InboxItem) bool { return false })
+	if err != nil || pages == 1 || len(all.Conversations) == 0 {
+		return all, err
+	}
+
+	newest := all.Conversations[0].Time
+	inbox, _, err := c.readConversationPages(ctx, what, query, limit, func(item InboxItem) bool { return item.Time <= newest })
+	if err != nil {
+		return Inbox{}, err
+	}
+	readAgain := map[Conversation]bool{}
+	for _, item := range inbox.Conversations {
+		readAgain[item.Conversation] = true
+	}
+	for _, item := range all.Conversations {
+		if !readAgain[item.Conversation] && (limit == 0 || len(inbox.Conversations) < limit) {
+			inbox.Conversations = append(inbox.Conversations, item)
+		}
+	}
+	return inbox, nil
+}
+
+// readConversationPages also stops after a page that has an item which is old enough.
+func (c *Client) readConversationPages(
+	ctx context.Context, what string, query url.Values, limit int, isOldEnough func(InboxItem) bool,
+) (inbox Inbox, pages int, err error) {
+	err = c.readPages(ctx, func(after string) (page, error) {
+		pages++
 		path := "/v1/conversations" + after
 		if len(query) > 0 {
 			path = "/v1/conversations?" + query.Encode() + strings.Replace(after, "?", "&", 1)
@@ -146,7 +174,9 @@ func (c *Client) readConversations(ctx context.Context, what string, query url.V
 			summary := ConversationSummary{
 				Conversation: s.Conversation, Time: s.Time, Unread: s.Unread, Order: s.Order, Muted: s.Muted, MutedUntil: s.MutedUntil, Last: last,
 			}
-			inbox.Conversations = append(inbox.Conversations, InboxItem{summary, s.Name, s.Picture, s.Data, s.Receipt.receipt()})
+			item := InboxItem{summary, s.Name, s.Picture, s.Data, s.Receipt.receipt()}
+			inbox.Conversations = append(inbox.Conversations, item)
+			out.End = out.End || isOldEnough(item)
 			if len(inbox.Conversations) == limit {
 				return page{End: true}, nil
 			}
@@ -154,9 +184,9 @@ func (c *Client) readConversations(ctx context.Context, what string, query url.V
 		return out.page, nil
 	})
 	if err != nil {
-		return Inbox{}, err
+		return Inbox{}, 0, err
 	}
-	return inbox, nil
+	return inbox, pages, nil
 }
 
 func (c *Client) lastOf(ctx context.Context, frame json.RawMessage) (Event, error) {

@@ -4,6 +4,7 @@ import { decodeContent, encodeContent } from "./content.js";
 import { stampOf } from "./convert.js";
 import type { CipherPort } from "./encryption.js";
 import { openedContent } from "./envelopes.js";
+import { RookeryError } from "./errors.js";
 import { Kind as WireKind } from "./gen/rookery/client/v1/client_pb.js";
 import { checkCount, segment, userSegment } from "./ids.js";
 import type { Login } from "./login.js";
@@ -129,6 +130,23 @@ function listedReceipt({ deliveredUpTo, readUpTo, undelivered = [] }: ReceiptRow
   };
 }
 
+interface ConversationPage {
+  conversations?: ConversationRow[];
+  next?: string;
+  end?: boolean;
+  unreadTotal: number;
+}
+
+interface ListedRows {
+  rows: ConversationRow[];
+  unreadTotal: number;
+  pages: number;
+}
+
+function idOf({ conversation }: ConversationRow): string {
+  return conversation.user ?? conversation.group ?? "";
+}
+
 /** The server's list of conversations, which is the same on all devices. */
 export class Conversations {
   readonly #login: Login;
@@ -141,19 +159,36 @@ export class Conversations {
 
   /** Returns the conversations, newest first. Channels are not among them. With `last: false`, it does not wait for the encryption to judge the last messages. */
   async list({ last = true }: { last?: boolean } = {}): Promise<ConversationSummary[]> {
-    return this.#items(await this.#login.pages<ConversationRow>("/v1/conversations", "conversations"), last);
+    return this.#items((await this.#read("", Infinity)).rows, last);
   }
 
   /** Is `list` with names, pictures, `data`, receipts and the total of unread messages. `unread` leaves out what is read, and `limit` all but the newest. */
   async inbox({ unread = false, limit }: { unread?: boolean; limit?: number } = {}): Promise<Inbox> {
-    const most = limit ? checkCount("limit", limit) : Infinity;
+    const { rows, unreadTotal } = await this.#read(`details=true&unread=${unread}&`, limit ? checkCount("limit", limit) : Infinity);
+    return { conversations: await this.#items(rows, true), unreadTotal };
+  }
+
+  /** A conversation that gets a message moves ahead of the pages that are still to come, so a long list's beginning is read again. */
+  async #read(query: string, most: number): Promise<ListedRows> {
+    const all = await this.#readPages(query, most, () => false);
+    if (all.pages === 1) return all;
+
+    const newest = BigInt(all.rows[0]?.time ?? 0);
+    const beginning = await this.#readPages(query, most, (row) => BigInt(row.time ?? 0) <= newest);
+    const readAgain = new Set(beginning.rows.map(idOf));
+    return { ...beginning, rows: [...beginning.rows, ...all.rows.filter((row) => !readAgain.has(idOf(row)))].slice(0, most) };
+  }
+
+  async #readPages(query: string, most: number, isOldEnough: (row: ConversationRow) => boolean): Promise<ListedRows> {
     const rows: ConversationRow[] = [];
-    for (let after = ""; ; ) {
-      const query = `details=true&unread=${unread}&limit=${Math.min(most - rows.length, 256)}&after=${encodeURIComponent(after)}`;
-      const page = await this.#login.json<{ conversations: ConversationRow[]; next: string; end: boolean; unreadTotal: number }>("GET", `/v1/conversations?${query}`);
-      rows.push(...page.conversations);
-      if (page.end || page.next === after || rows.length >= most) return { conversations: await this.#items(rows, true), unreadTotal: page.unreadTotal };
-      after = page.next;
+    for (let after = "", pages = 1; ; pages++) {
+      const path = `/v1/conversations?${query}limit=${Math.min(most - rows.length, 256)}${after && `&after=${encodeURIComponent(after)}`}`;
+      const { conversations = [], next, end, unreadTotal } = await this.#login.json<ConversationPage>("GET", path);
+      rows.push(...conversations);
+      const hasEnough = rows.length >= most || conversations.some(isOldEnough);
+      if (end || hasEnough || next === undefined) return { rows, unreadTotal, pages };
+      if (next === after) throw new RookeryError("protocol", "the pages of /v1/conversations do not advance");
+      after = next;
     }
   }
 
@@ -161,7 +196,7 @@ export class Conversations {
     const events = await storedEvents(last ? rows.flatMap((row) => row.last ?? []) : [], this.#cipher);
     const lasts = new Map(events.flatMap((event) => (event.type === "message" ? [[event.message.conversation, { last: event.message }]] : [])));
     return rows.map((row) => ({
-      conversation: row.conversation.user ?? row.conversation.group ?? "",
+      conversation: idOf(row),
       time: stampOf(BigInt(row.time ?? 0)).time,
       order: Number(row.order ?? 0),
       unread: row.unread,
@@ -173,7 +208,7 @@ export class Conversations {
       ...(row.picture && { picture: row.picture }),
       ...(row.data && { data: row.data }),
       ...(row.receipt && { receipt: listedReceipt(row.receipt) }),
-      ...lasts.get(row.conversation.user ?? row.conversation.group ?? ""),
+      ...lasts.get(idOf(row)),
     }));
   }
 
