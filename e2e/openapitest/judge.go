@@ -290,7 +290,7 @@ func (s *Spec) broken(x *Exchange, in *openapi3filter.RequestValidationInput) er
 
 var (
 	emptyBody       = regexp.MustCompile(`^\s*(\{\s*\}|\[\s*\]|null|"")?\s*$`)
-	destructivePath = regexp.MustCompile(`/(ban|purge|dismiss|password|blocks/\{user\})$`)
+	destructivePath = regexp.MustCompile(`/(ban|close|purge|dismiss|password|blocks/\{user\})$`)
 )
 
 // destroys reports whether a call deletes, removes or bans, and so ignores no part of its request.
