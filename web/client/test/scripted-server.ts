@@ -55,11 +55,27 @@ export const texts = (events: StoredEvent[]): string[] => events.flatMap((e) => 
 export const payloads = (sends: JsonObject[]): string[] => sends.map((send) => atob(send.payload as string));
 export const deliver = (seq: number, text: string, id = newId(), user = "bob"): JsonObject => ({ deliver: { seq, id, from: { user }, conversation: { user }, payload: btoa(text) } });
 
+/**
+ * Node's mock clears a timer by its position in the queue. So a handler that outlives an earlier test, and then
+ * clears a timer of that test, would remove one of the current test's timers.
+ */
+function mockClock(t: TestContext): void {
+  t.mock.timers.enable({ apis: ["setTimeout", "Date"] });
+  t.mock.method(performance, "now", () => Date.now());
+
+  const [set, clear, own] = [setTimeout, clearTimeout, new WeakSet()];
+  t.mock.method(globalThis, "setTimeout", (...args: Parameters<typeof set>) => {
+    const timer = set(...args);
+    own.add(timer);
+    return timer;
+  });
+  t.mock.method(globalThis, "clearTimeout", (timer: NodeJS.Timeout) => own.has(timer) && clear(timer));
+}
+
 export function setUp(t: TestContext): { open(store?: Store): Promise<Client>; pass(ms: number): Promise<void>; log: string[] } {
   FakeSocket.all = [];
   Object.assign(globalThis, { WebSocket: FakeSocket });
-  t.mock.timers.enable({ apis: ["setTimeout", "Date"] });
-  t.mock.method(performance, "now", () => Date.now());
+  mockClock(t);
   t.mock.method(globalThis, "fetch", async () => Response.json({ nodes: [{ url: "ws://127.0.0.1:2/v1/ws" }] }));
   const log: string[] = [];
   const logger = { warn: (line: string) => log.push(line), error: (line: string) => log.push(line) };
