@@ -36,7 +36,7 @@ type task struct {
 	size     int
 	dueAt    time.Time
 	failures int  // since the start of the bot
-	passed   bool // a later message of the conversation has succeeded, so none waits for this one any more
+	passed   bool // a later message of the conversation has succeeded, so no message waits for this task any more
 }
 
 func (t *task) record() Record {

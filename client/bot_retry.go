@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	botRetriers = 8 // of the botHandlers, those that may work on messages that are set aside
+	botRetriers = 8 // how many of the botHandlers may work on messages that are set aside
 	botTick     = time.Second
 
 	// A message is dropped after botLifetime, which is that of a webhook. A bot that has just

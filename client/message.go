@@ -101,7 +101,7 @@ type Draft struct {
 	// Media are the ids of files that the server keeps as long as the message. The server sees them, also
 	// in an encrypted conversation. The file of an attachment or a forward is added by itself.
 	Media []string
-	// After is the id that Queue returned for the conversation's previous message. If that one has failed with
+	// After is the id that Queue returned for the conversation's previous message. If the previous message has failed with
 	// ReasonNoReadableDevice, ReasonDeviceNotApproved or ReasonSafetyNumberChanged, and the handler has not yet
 	// taken that result, this message fails too. A program that sends such messages again sets After to keep their order.
 	After string

@@ -38,8 +38,8 @@ type RecoveryOptions struct {
 	Key string
 }
 
-// NewRecoveryKey returns a key that opens nothing yet. To replace a key, show this one, and pass it to
-// CreateRecoveryKey once the user has saved it. The old key works until then.
+// NewRecoveryKey returns a key that opens nothing yet. To replace a key, show the new key, and pass it
+// to CreateRecoveryKey once the user has saved it. The old key works until then.
 func (c *Client) NewRecoveryKey() string { return vault.NewKey() }
 
 // CreateRecoveryKey makes the account's vault, or gives it a new key and keeps its history. The client

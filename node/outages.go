@@ -11,7 +11,7 @@ import (
 )
 
 // This file names the outside services whose calls keep failing. An outage is a problem if clients
-// notice it. If the node only retries later, it is a warning, so that it holds up no rolling restart.
+// notice it. If the node only retries later, the outage is a warning, which holds up no rolling restart.
 
 // outage describes the error of a service, which may be nil.
 func outage(kind, effect, setting string, err error) *status.Problem {

@@ -16,7 +16,7 @@ import (
 // So such a node fails /servingz, but only while another has room: connected clients also need the balancer for their requests.
 
 // sparePart is the part of its places that a node keeps for the clients which arrive until the balancer has noticed.
-// Without those, each client that leaves a full node would bring the node back into the balancer.
+// Without spare places, each client that leaves a full node would bring the node back into the balancer.
 const sparePart = 100
 
 var errFull = errors.New("the node is full, and another has room")

@@ -22,7 +22,7 @@ import (
 // How often a node looks at its leases. A bucket charges for each request.
 const directoryPoll, bucketPoll = 2 * time.Second, 20 * time.Second
 
-// places are those outside the data directory's disk, which a copy of the node may use too.
+// places are the folders and buckets outside the data directory's disk. A copy of the node may use them too.
 type places struct {
 	dir      *datadir.Dir
 	log      *slog.Logger

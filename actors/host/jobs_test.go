@@ -177,7 +177,7 @@ func TestBacklogStaysInTheStore(t *testing.T) {
 	}
 }
 
-// A full queue of webhooks drops only best-effort jobs, also under a new leader. Those get half of it.
+// A full queue of webhooks drops only best-effort jobs, also under a new leader. Such jobs may fill half of the queue.
 func TestFullQueueDropsOnlyBestEffortJobs(t *testing.T) {
 	w := newJobWorld(t, 4*limits.JobOverhead)
 	for i := range 6 {

@@ -1,7 +1,7 @@
 package user
 
 // A user keeps its place in a group that it has left until the mailbox has the group's last entry. The history
-// of a closed group has every entry too, so the mailbox need not wait for those if no device would get them,
+// of a closed group has every entry too, so the mailbox need not wait for the entries if no device would get them,
 // or if the mailbox is full and the place is needed.
 
 // skipClosed takes a closed group off the list, and its entries up to the last out of the mailbox.

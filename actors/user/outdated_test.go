@@ -53,8 +53,8 @@ func TestWhichDevicesAreOutdated(t *testing.T) {
 	}
 }
 
-// A session learns only at its start whether its device is outdated. So an upload that changes that
-// ends the session before it is answered, and no other upload does.
+// A session learns only at its start whether its device is outdated. So an upload of keys that changes the
+// device's state ends the session before the upload is answered. No other upload ends a session.
 func TestOutdatedKeysEndTheSession(t *testing.T) {
 	h := newHome(t)
 	other := h.attach("bob", 2, 0, 0)
@@ -78,7 +78,7 @@ func TestOutdatedKeysEndTheSession(t *testing.T) {
 	}
 }
 
-// During an upgrade, a gateway of release 0.8 fails a lookup or a send that gets no answer to these.
+// During an upgrade, a gateway of release 0.8 makes these requests, and fails a lookup or a send if they get no answer.
 func TestRequestsOfRelease08AreAnswered(t *testing.T) {
 	h := newHome(t)
 	for _, ask := range []*nodepb.Ask{

@@ -4,7 +4,7 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// olderChanges removes the stored messages that have Message.older_change. Those are the edits, reactions,
+// olderChanges removes the stored messages that have Message.older_change. Such messages are the edits, reactions,
 // deletions and timers that the SDK of release 0.2 has encrypted without naming their target. Releases up
 // to 0.8 marked each one, so that a removal can ask for all of an author's in a range of orders.
 type olderChanges struct{ u *State }

@@ -8,7 +8,7 @@ type Costs struct {
 	// RestCores is with the users connected and silent. It includes the server's heartbeats.
 	RestCores float64 `json:"restCores,omitempty"`
 	// DeliveryMicros is what is left of the traffic's CPU after the others, for each delivery.
-	// It bears their errors, and is the least exact.
+	// The errors of the other costs add up in this figure, so it is the least exact.
 	DeliveryMicros   float64 `json:"deliveryMicros,omitempty"`
 	VisitMicros      float64 `json:"visitMicros,omitempty"`     // at which nothing waits
 	PushMicros       float64 `json:"pushMicros,omitempty"`      // beyond storing its message, to a push service without TLS

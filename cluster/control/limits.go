@@ -12,7 +12,7 @@ import (
 // part of its description.
 type Limits struct {
 	TimeToLive time.Duration
-	// Beyond these, a mailbox drops entries, and a queue of webhook events drops those of presence.
+	// Beyond these limits, a mailbox drops entries, and a queue of webhook events drops presence events.
 	MailboxEntries, MailboxBytes, WebhookQueueBytes int
 	// These are 0 on a node that makes no scheduled backups.
 	BackupEvery time.Duration

@@ -47,7 +47,7 @@ type Token struct {
 	authority Fingerprint
 	secret    [secretLen]byte
 	addresses []string // peer addresses of data nodes
-	pins      []pin    // of those nodes
+	pins      []pin    // of the same data nodes
 }
 
 func (t Token) encode() string {

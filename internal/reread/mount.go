@@ -9,8 +9,8 @@ import (
 // longestCall ends the wait for a disk that answers looks from its cache, but no longer reads or writes.
 const longestCall = time.Minute
 
-// Mount makes calls into a file system, and gives up on them when that file system goes silent. It then refuses
-// further calls until all of those have returned. So blocked threads do not pile up, and no call overtakes an
+// Mount makes calls into a file system, and gives up on them when that file system goes silent. Mount then refuses
+// further calls until all abandoned calls have returned. So blocked threads do not pile up, and no call overtakes an
 // abandoned one. Any goroutine may use a Mount. A nil Mount waits for every call.
 type Mount struct {
 	poller    *Poller

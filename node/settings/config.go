@@ -192,7 +192,7 @@ type Fault struct {
 
 func (f *Fault) Error() string { return strings.Join(f.Settings, ", ") + ": " + f.Problem }
 
-// Validate reports every fault. Those that a setting can fix are of type *Fault.
+// Validate reports every fault. A fault that a setting can fix is of type *Fault.
 func (n Node) Validate() error {
 	c := Config{Node: n}
 	if c.mayInherit() {

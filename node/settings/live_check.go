@@ -21,8 +21,8 @@ func (c Config) inUse() Config {
 	return used
 }
 
-// dropFaulty drops the cluster's values that the first fault names, and reports whether it has. Those that
-// fail safely stay in force, and only get their problems.
+// dropFaulty drops the cluster's values that the first fault names, and reports whether any was
+// dropped. A value that fails safely stays in force, and only its problem is recorded.
 func (c *InForce) dropFaulty() (dropped bool) {
 	c.faults = faultsOf(c.inUse().validate())
 

@@ -36,7 +36,7 @@ type InForce struct {
 	sources
 	Values   service.Values
 	taken    map[string]string // the values in Config that are inherited, or a drill's
-	origins  map[string]string // of those
+	origins  map[string]string // where each value in taken comes from
 	Applied  map[string]string // the stored values that are in Config
 	problems map[string]string // why a stored value is not applied, or does not work
 	faults   []*Fault          // of the settings that the node uses

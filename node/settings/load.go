@@ -20,7 +20,7 @@ type Effective struct {
 	switches map[string]bool
 	fitted   map[string]bool // the defaults that FitMemory has lowered
 	faults   error           // that LoadPartly has returned
-	isParsed bool            // those lie only in the combination of the values, or in the files that they name
+	isParsed bool            // the faults lie only in the combination of the values, or in the files that they name
 }
 
 // Load reads flags, environment and file, in that order of precedence. The error is Faults, or

@@ -80,7 +80,8 @@ func (c Config) checkStart(running *Live) error {
 	return errors.Join(s.checkMembership(), s.checkDisk(dir.Stores), s.tryAddresses(), s.tryServices())
 }
 
-// last returns the running node's configuration. Without that node, nothing counts as changed.
+// last returns the running node's configuration. If no node runs, last returns
+// the new configuration, so nothing counts as changed.
 func (s startCheck) last() *Config {
 	if s.running == nil {
 		return s.own

@@ -32,8 +32,9 @@ type trial struct {
 	hasPipe  bool   // so that the trial must read no file
 }
 
-// tryChanges calls the services whose settings differ from those of was. It also calls those of the features in again,
-// but there only a refusal is a fault: a start does not need a service that is down.
+// tryChanges calls the services whose settings differ between was and c. It also calls the
+// unchanged services of the features in again. For an unchanged service only a refusal is a
+// fault, because a node can start while the service is down.
 func (c InForce) tryChanges(ctx context.Context, was Config, again map[string]bool) error {
 	ctx, cancel := context.WithTimeout(ctx, serviceWait)
 	defer cancel()

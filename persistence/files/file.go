@@ -56,7 +56,7 @@ func (f *File) Append(p []byte, size int64) error {
 	})
 }
 
-// withBuffer lends use a buffer, and does not take it back from a call that may still run.
+// withBuffer calls use with a pooled buffer. The buffer does not return to the pool if the call may still be running.
 func withBuffer(size int, use func([]byte) error) error {
 	buffer := callBuffers.Get().(*[]byte)
 	*buffer = slices.Grow(*buffer, size)

@@ -45,7 +45,7 @@ func TestCompactionsWaitForRoom(t *testing.T) {
 		must(t, s.Close())
 	}
 
-	// Badger would soon make writes wait for a compaction, and Close for them.
+	// Badger would soon make writes wait for a compaction, and Close would wait for the writes.
 	s := open(t, c)
 	s.Put(key("k"), key("last"))
 	f, _ := s.Freeze()

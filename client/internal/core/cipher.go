@@ -141,12 +141,13 @@ func concernsConversation(x *clientpb.Error) bool {
 // the session with another device of this user, their copies can overtake each other, and Olm keeps 40 skipped keys.
 const pipelined = 32
 
-// pace decides whether later messages may follow one with a payload for each device before its answer. They may
-// with keep_order, without which they would pass it after a devices_mismatch. Two kinds still go alone:
+// pace decides whether the client may send later messages while a message with a payload for
+// each device is unanswered. That needs keep_order, or the later messages would overtake after
+// a devices_mismatch. Two kinds of message still go alone:
 //
-//   - The first one, and those after a refusal. Each attempt uses up message keys, of which a recipient skips
+//   - The first message, and any after a refusal. Each attempt uses up message keys, of which a recipient skips
 //     2,000 at most. Giving up a message that was refused with keep_order also costs the connection.
-//   - Those of the cipher. Each attempt gives them a new number, which must stay below those of later messages.
+//   - The cipher's own messages. Each attempt gets a new number, which must stay below the numbers of later messages.
 func (o *outbox) pace(l *lane, e *entry, wire *clientpb.Send) {
 	switch sealed := len(e.send.GetPayloads()) == 0; {
 	case len(wire.GetPayloads()) == 0:

@@ -87,8 +87,8 @@ func TestMarksAfterASnapshot(t *testing.T) {
 	expect(3, 3, 2)
 }
 
-// A restart skips seqs, after which any message of a restored cluster may be from a backup. One with a new
-// order is not, even if the server's clock was set back.
+// A restart skips seqs, after which any message of a restored cluster may be from a backup. A message
+// with a new order is not from a backup, even if the server's clock was set back.
 func TestMarksHideNoNewOrder(t *testing.T) {
 	en, ms := &env{}, marks{}
 	for i, time := range []uint64{90, 80} {

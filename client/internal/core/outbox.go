@@ -255,8 +255,8 @@ func (o *outbox) transmit(l *lane, e *entry) {
 	o.conn.sendFrame(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_Send{Send: wire}}, refSend)
 }
 
-// refuse settles a message that this client will not transmit. If the application may send it again
-// later, the messages behind it fail too, so that none of them passes it.
+// refuse settles a message that this client will not transmit. If the application may send the message
+// again later, the conversation's later messages fail too, so that the order holds.
 func (o *outbox) refuse(l *lane, first *entry, x *clientpb.Error) {
 	refused := []*entry{first}
 	if !first.own && concernsConversation(x) {

@@ -31,7 +31,7 @@ const (
 // Local is Invite for a request that a proxy has forwarded, and otherwise Open.
 const Local Mode = "local"
 
-// forwardingHeaders are those that proxies add to a request.
+// forwardingHeaders are the headers that proxies add to a request.
 var forwardingHeaders = []string{"Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip"}
 
 // of returns the mode that applies to a request.

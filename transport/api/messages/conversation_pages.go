@@ -121,7 +121,7 @@ func (k *keptLists) replace(c *rest.Call, list *sortedList) {
 	}
 }
 
-// readAgain returns those of the conversations that still exist, as they are now.
+// readAgain returns the current state of each earlier conversation that still exists.
 func readAgain(c *rest.Call, earlier []*nodepb.ConversationSummary, receipts bool) (current []*nodepb.ConversationSummary, _ *nodepb.Fault) {
 	peers := make([]string, len(earlier))
 	for i, s := range earlier {

@@ -200,7 +200,7 @@ func (s *Source) Run(ctx context.Context) {
 			failures = 0
 			s.lost = false
 		}
-		if !s.pause(ctx, min(wait, s.cfg.MaxStale/2), began) { // the next set must arrive before this one is too old
+		if !s.pause(ctx, min(wait, s.cfg.MaxStale/2), began) { // the next set must arrive before the current set is too old
 			return
 		}
 	}

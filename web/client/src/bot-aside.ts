@@ -32,7 +32,7 @@ export interface Entry extends Saved {
   dueAt: number;
   /** Since the start of the bot. */
   failures: number;
-  /** Set once a later message of the conversation has succeeded. No message waits for this one any more. */
+  /** Set once a later message of the conversation has succeeded. No message waits for the failing message any more. */
   passed?: boolean;
 }
 

@@ -1,4 +1,4 @@
-// Calls a bot's handler: for the messages of different conversations at once, and for those of one in order.
+// Calls a bot's handler: different conversations run at once, and each conversation's messages run in order.
 
 import { nameOf, type Aside, type Entry, type Task } from "./bot-aside.js";
 import { encryptedProblem, hasCode } from "./errors.js";
@@ -48,7 +48,7 @@ export class Bot implements Handler {
   readonly #wake: () => void;
   readonly #log: Log;
   readonly #stop: AbortController;
-  /** The conversations that work on a new message, and those that work on one that is set aside. */
+  /** The conversations that work on a new message. In `#retrying` they work on a message that is set aside. */
   readonly #running = new Map<Conversation, Promise<void>>();
   readonly #retrying = new Map<Conversation, Promise<void>>();
   /** The conversations whose message the store has not taken. They go on at the next tick. */
@@ -90,7 +90,7 @@ export class Bot implements Handler {
 
   /**
    * A message that is set aside stays unacked until a later one is done, or the acks hold up the bot. So a bot whose handler
-   * fails for all messages loses none if it is deployed again without its store. An encrypting client has acked it already.
+   * fails for all messages loses none if it is deployed again without its store. An encrypting client has already acked such a message.
    */
   offer(events: StoredEvent[]): StoredEvent | undefined {
     const mustAck = events.length >= eventsAhead / 2 || this.#aside.size > mostUnackedBytes || this.#client.encryption.enabled;

@@ -45,7 +45,7 @@ export async function closeLog(folder: string, log: FileLog): Promise<void> {
   if (isNeedless) await rm(path);
 }
 
-/** Writes a log with only the current records beside this one. It reports whether that has worked, as it may not on a full disk. */
+/** Writes the current records to a new log beside the old log. Returns false if that fails, as on a full disk. */
 export async function prepareCompaction(folder: string, log: FileLog): Promise<boolean> {
   if (!(await log.isAt(join(folder, logName)))) return false;
   return writeSuccessor(folder, log.records("")).then(() => true, () => false);

@@ -29,7 +29,7 @@ const window = 64;
  */
 const pipelined = 32;
 
-/** These refusals are about somebody's devices or keys. An app may send the message again once those have changed. */
+/** These refusals are about somebody's devices or keys. An app may send the message again once the devices or keys have changed. */
 const ofConversation = new Set(["no_readable_device", "device_not_approved", "safety_number_changed"]);
 const refusalsKept = 4096;
 
@@ -237,7 +237,7 @@ export class Outbox {
     entry.state = "sent";
     entry.blocks = false;
     entry.encrypted = encrypted;
-    // Without keepOrder, a later message would pass this one after a devices_mismatch, so this one goes alone.
+    // Without keepOrder, a later message would overtake after a devices_mismatch, so the entry goes alone.
     // `pace` in client/internal/core/cipher.go says why some messages never have keepOrder.
     const perDevice = send.payloads.length > 0;
     const keepOrder = perDevice && session.keepsOrder && Boolean(this.#lane(entry).accepted) && !entry.record.own;
@@ -246,7 +246,7 @@ export class Outbox {
     session.send({ case: "send", value: { ...send, keepOrder } }, (error) => this.refused(entry.send.id, error));
   }
 
-  /** Settles a message that this client will not transmit. If the app may send it again, those behind it fail too, so that none passes it. */
+  /** Settles a message that this client will not transmit. If the app may send the message again, the later messages fail too, to keep the order. */
   #refuse(first: Entry, error: Problem): void {
     const { entries } = this.#lane(first);
     const behind = !first.record.own && ofConversation.has(error.reason) ? entries.slice(entries.indexOf(first) + 1) : [];

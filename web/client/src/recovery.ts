@@ -77,7 +77,7 @@ export class Recovery {
   }
 
   /**
-   * Returns a key that opens nothing yet. To replace a key, show this one, and pass it to `createKey` once the
+   * Returns a key that opens nothing yet. To replace a key, show the new key, and pass it to `createKey` once the
    * user has saved it. The old key works until then.
    */
   newKey(): Promise<string> {

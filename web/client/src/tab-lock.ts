@@ -39,7 +39,7 @@ export function tabLock(name: string, lost?: () => void, signal?: AbortSignal): 
     };
 
     const asking = setInterval(() => void ask().catch(end), askEveryMs);
-    // A tab of release 0.8 takes the lock only from a holder that has this one too.
+    // A tab of release 0.8 takes the lock only from a holder that also has the lock `.yields`.
     navigator.locks.request(`${name}.yields`, { mode: "shared" }, () => released).catch(end);
     navigator.locks.request(name, { signal: waiting.signal }, hold).catch((e: Error) => waiting.signal.aborted || end(e));
     void released.then(() => {

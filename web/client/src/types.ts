@@ -116,8 +116,9 @@ export interface SendOptions {
   /** Up to 32 files that should live as long as the message. An attachment's own file is added by itself. */
   media?: string[];
   /**
-   * The id of the conversation's last message in `client.outbox`. If that one fails with `no_readable_device`, `device_not_approved` or
-   * `safety_number_changed` before this one is queued, this one fails too. An app that sends such messages again sets it to keep their order.
+   * The id of the conversation's last message in `client.outbox`. If the earlier message fails with
+   * `no_readable_device`, `device_not_approved` or `safety_number_changed` before the new message is queued, the
+   * new message fails too. An app that sends such messages again sets `after` to keep their order.
    */
   after?: string;
   /** Is the client's option of this name, for one message. */

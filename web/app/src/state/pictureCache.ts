@@ -1,4 +1,4 @@
-// Keeps profiles' pictures and groups' icons between visits. Unlike the browser's HTTP cache, this one is erased at a logout.
+// Keeps profiles' pictures and groups' icons between visits. Unlike the browser's HTTP cache, this cache is erased at a logout.
 import { appUrl, scoped } from "../site";
 
 const picturesKept = 256;

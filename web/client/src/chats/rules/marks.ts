@@ -62,7 +62,7 @@ export function beginOwnersRequest(chat: Chat, firstDevice: number): void {
   raise(chat, "owner", 2 * firstDevice + 1);
 }
 
-/** It is a mark so that it travels with a history, whose polls may lack the votes from that time. */
+/** The time outside a group is stored as a mark, so that a copied history has it. The history's polls may lack votes from that time. */
 export function noteOutside(chat: Chat, time: number): void {
   raise(chat, "outside", time);
 }

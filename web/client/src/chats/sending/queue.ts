@@ -33,8 +33,8 @@ export class Queue {
   }
 
   /**
-   * The id of the chat's last message in the outbox, for `after`. Read it before the chat's absence: the stored chat
-   * then shows the refusal of any message that has left the outbox, and `after` covers those that have not.
+   * The id of the chat's last message in the outbox, for `after`. Read the id before the chat's absence: the stored chat
+   * then shows the refusal of any message that has left the outbox, and `after` covers the messages that are still there.
    */
   last(chat: string): string | undefined {
     return this.#model.client.outbox.filter(({ conversation }) => conversation === chat).at(-1)?.id;

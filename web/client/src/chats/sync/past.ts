@@ -58,7 +58,7 @@ export async function fetchAround(model: Model, chat: string, id: string): Promi
 
 /** A change that overtakes the page with its target is dropped, so the page is then fetched again. */
 export async function fetchPage(model: Model, id: string, beside?: Beside, around?: string): Promise<void> {
-  // A closed group is in no list. Its messages must not be stored without its timers, nor put it on the list.
+  // A closed group is in no list. Load the group first, so that its messages get their timers and do not put the group on the list.
   if (isGroup(id) && !(await model.storedChat(id)).group) await refreshGroup(model, id);
   for (let tries = 0; tries < pagesAtOnce; tries++) {
     const { missedChanges } = await model.storedChat(id);
