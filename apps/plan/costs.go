@@ -25,11 +25,11 @@ const (
 	// A delivery with its share of the visits and pushes, from `rookery bench peak` on three nodes.
 	peakMicros, peakWrittenBytes = 3504, 31947
 	// Memory in that run: of an empty node, and of the traffic for each delivery a second.
-	emptyNodeBytes, trafficMemoryBytes = 45656747, 2234546
+	emptyNodeBytes, trafficMemoryBytes = 45656747, 2235912
 	// The CPU of a visit with TLS and of a heartbeat, from the cost phases of a smaller run.
 	visitMicros, heartbeatMicros = 5278, 82
 	// The most memory of a session with TLS 1.3, from `rookery bench browsers`, and that of its socket, from `rookery bench idle`.
-	processSessionBytes, kernelSessionBytes = 2150, 3144
+	processSessionBytes, kernelSessionBytes = 2047, 3144
 	// What a waiting message takes on one replica, from `rookery bench waiting`. Its bytes in the log stand for its row.
 	waitingRowBytes, waitingMemoryBytes = 253, 19
 	// The targets of `rookery bench history`: bytes besides the payload, and the factor on CPU.
