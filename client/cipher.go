@@ -152,18 +152,22 @@ func (c *cipher) Seal(s *clientpb.Send, queuedAt time.Time) (*clientpb.Send, *cl
 	sealed := c.machine.Encrypt(e2ee.Outgoing{
 		ID: s.GetId(), To: e2ee.Conversation(conversation(s.GetTo())), Kind: int32(kind(s.GetKind())), ReplyTo: s.GetReplyTo(),
 		Payload: s.GetPayload(), Mentions: s.GetMentions(), TTLMs: s.GetTtl().AsDuration().Milliseconds(), QueuedAt: queuedAt.UnixMilli(),
+		SafetyNumber: safetyNumberOf(s),
 	})
 	switch {
 	case sealed.Wait:
 		return nil, nil
 	case sealed.Refusal != nil:
 		e := refusalError(sealed.Refusal)
-		return refuse(e.Code, e.Reason, e.Message)
-	case !sealed.Encrypted && sealed.Epoch == 0:
+		_, refusal := refuse(e.Code, e.Reason, e.Message)
+		setSafetyNumber(refusal, sealed.Refusal.SafetyNumber)
+		return nil, refusal
+	case !sealed.Encrypted && sealed.Epoch == 0 && safetyNumberOf(s) == "":
 		return s, nil
 	case !sealed.Encrypted:
 		wire := proto.CloneOf(s)
 		wire.Epoch = sealed.Epoch
+		setSafetyNumber(wire, "")
 		return wire, nil
 	}
 	wire := &clientpb.Send{Id: s.GetId(), To: s.GetTo(), Kind: clientpb.Kind(sealed.Kind), Payload: sealed.Payload, Ttl: s.GetTtl(), Push: s.GetPush(), Epoch: sealed.Epoch}

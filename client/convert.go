@@ -131,6 +131,7 @@ func draft(s *clientpb.Send) Draft {
 	d := Draft{
 		ID: s.GetId(), To: conversation(s.GetTo()), Kind: kind(s.GetKind()), Payload: bytes.Clone(s.GetPayload()), ReplyTo: s.GetReplyTo(),
 		TTL: s.GetTtl().AsDuration(), Push: Push(s.GetPush()), Mentions: slices.Clone(s.GetMentions()), Media: slices.Clone(s.GetMedia()),
+		SafetyNumber: safetyNumberOf(s),
 	}
 	for _, p := range s.GetPayloads() {
 		d.Payloads = append(d.Payloads, DevicePayload{Device: Device{User: p.GetUser(), Device: p.GetDevice()}, Payload: bytes.Clone(p.GetPayload())})
@@ -152,7 +153,7 @@ func errorOf(e *clientpb.Error) error {
 	return &Error{
 		Code: Code(e.GetCode()), Reason: e.GetReason(), Message: e.GetMessage(), Retryable: e.GetRetryable(),
 		RetryAfter: time.Duration(e.GetRetryAfterMs()) * time.Millisecond,
-		Missing:    devicesOf(e.GetMissing()), Extra: devicesOf(e.GetExtra()),
+		Missing:    devicesOf(e.GetMissing()), Extra: devicesOf(e.GetExtra()), SafetyNumber: safetyNumberOf(e),
 	}
 }
 

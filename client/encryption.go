@@ -26,6 +26,8 @@ const (
 	ReasonEncryptionFailed = e2ee.ReasonFailed
 	// ReasonNoReadableDevice: the recipient is logged out, or has no approved device. Send again later.
 	ReasonNoReadableDevice = e2ee.ReasonNoReader
+	// ReasonResetWhileWaiting: the safety number is no longer Draft.SafetyNumber. Ask the user before sending again.
+	ReasonResetWhileWaiting = e2ee.ReasonReset
 	// ReasonCannotResend: SendAgain cannot help. Send the content as a new message.
 	ReasonCannotResend = e2ee.ReasonCannotResend
 )
@@ -242,7 +244,7 @@ func (c *Client) Safety(ctx context.Context, user string) (safety Safety, err er
 }
 
 // HasReader reports whether another user has an approved device, as the server listed them at most
-// 10 seconds ago. After ReasonNoReadableDevice it tells when to send again. Compare the safety number
+// 10 seconds ago. After ReasonNoReadableDevice it tells when to send again. Set Draft.SafetyNumber
 // then, because the user may have come back with another account key.
 func (c *Client) HasReader(ctx context.Context, user string) (has bool, err error) {
 	err = c.withCipher(ctx, func(m *e2ee.Machine) (bool, error) {

@@ -273,3 +273,36 @@ func TestAStolenPasswordIsNoticed(t *testing.T) {
 	refused(alice, "bob", client.ReasonSafetyNumberChanged)
 	alice.expect("keyChanged bob/0")
 }
+
+// Someone logs in with bob's password after he has logged out. The number of the refusal keeps alice's
+// message from the new key, although she has verified nothing, and her program restarts in between.
+func TestAMessageThatHasWaitedDoesNotGoToAnotherKey(t *testing.T) {
+	t.Parallel()
+	n := newNode(t)
+	alice, bob := openSecure(t, n.person("alice")), openSecure(t, n.person("bob"))
+	before, err := alice.Safety(alice.context(), "bob")
+	alice.check(err)
+	bob.check(bob.Logout(bob.context(), client.LogoutOptions{}))
+
+	draft := client.Text("bob", "secret")
+	_, err = alice.Send(alice.context(), draft)
+	refusal, _ := errors.AsType[*client.Error](err)
+	if refusal == nil || refusal.Reason != client.ReasonNoReadableDevice || refusal.SafetyNumber != before.Number {
+		t.Fatalf("got %#v, want the number %q", refusal, before.Number)
+	}
+
+	thief := openSecure(t, bob.cfg)
+	alice.reopen()
+	draft.SafetyNumber = refusal.SafetyNumber
+	_, err = alice.Send(alice.context(), draft)
+	if refusal, _ = errors.AsType[*client.Error](err); refusal == nil || refusal.Reason != client.ReasonResetWhileWaiting {
+		t.Fatalf("got %v, want %s", err, client.ReasonResetWhileWaiting)
+	}
+
+	after, err := alice.Safety(alice.context(), "bob")
+	alice.check(err)
+	draft.Payload, draft.SafetyNumber = []byte("is that you?"), after.Number
+	_, err = alice.Send(alice.context(), draft)
+	alice.check(err)
+	thief.expect("encrypted is that you?")
+}

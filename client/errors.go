@@ -71,6 +71,9 @@ type Error struct {
 	RetryAfter time.Duration
 	// Missing and Extra devices, with ReasonDevicesMismatch.
 	Missing, Extra []Device
+	// SafetyNumber is the number at the time of a ReasonNoReadableDevice, for Draft.SafetyNumber.
+	// It is empty if this device had never seen the recipient's key.
+	SafetyNumber string
 }
 
 // Error returns code, reason and message.

@@ -105,6 +105,9 @@ type Draft struct {
 	// ReasonNoReadableDevice, ReasonDeviceNotApproved or ReasonSafetyNumberChanged, and the handler has not yet
 	// taken that result, this message fails too. A program that sends such messages again sets After to keep their order.
 	After string
+	// SafetyNumber is that of the ReasonNoReadableDevice which has made this message wait. If the number is another
+	// one when the message is encrypted, the message fails with ReasonResetWhileWaiting.
+	SafetyNumber string
 }
 
 // DevicePayload is the payload for one device.

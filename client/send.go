@@ -97,6 +97,10 @@ func (c *Client) queue(ctx context.Context, d Draft, in core.Queue, result chan 
 	if err != nil {
 		return "", err
 	}
+	if d.SafetyNumber != "" && c.cipher == nil {
+		return "", ErrNoEncryption
+	}
+	setSafetyNumber(s, d.SafetyNumber)
 	in.Send, in.After = s, strings.ToLower(d.After)
 	e, err := c.request(ctx, request{in: in, result: result})
 	if err != nil {

@@ -28,19 +28,20 @@ type absenceReport struct {
 // It runs on the receiving goroutine.
 func (d *controller) absenceOf(ctx context.Context, e client.Event) talk.Event {
 	settled, ok := e.(*client.Settled)
-	if !ok || settled.To.User == "" || reasonOf(settled.Err) != client.ReasonNoReadableDevice {
+	if !ok || settled.To.User == "" {
+		return nil
+	}
+	refusal, ok := errors.AsType[*client.Error](settled.Err)
+	if !ok || refusal.Reason != client.ReasonNoReadableDevice {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	safety, err := d.sdk.Safety(ctx, settled.To.User)
-	if err != nil {
-		return nil // a reset would go unnoticed, so the line is shown as refused
+	if safety, err := d.sdk.Safety(ctx, settled.To.User); err != nil || safety.Keyless {
+		return nil // the user may be logged in, so that waiting would not help
 	}
-	if safety.Keyless {
-		return nil // the user is logged in, so waiting would not help
-	}
-	return talk.Absent{Conversation: settled.To.User, Number: safety.Number}
+	// The user may be back with another key by now, so only the refusal has the right number.
+	return talk.Absent{Conversation: settled.To.User, Number: refusal.SafetyNumber}
 }
 
 // checkAbsences looks up the absent users after an event, if that is due.

@@ -350,6 +350,7 @@ func (d *controller) post(p talk.Post) error {
 	if m.Kind == client.KindText && m.To.Group != "" {
 		m.Mentions = talk.Mentions(string(m.Payload))
 	}
+	m.SafetyNumber = p.SafetyNumber
 	m.After = d.model.Conversation(p.Conversation).UnsettledBefore(p.ID)
 	_, err := d.sdk.Queue(d.ctx, m)
 	if errors.Is(err, client.ErrAlreadyExists) {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/apps/chat/plain"
+	"github.com/rookery-im/rookery/apps/chat/talk"
 	"github.com/rookery-im/rookery/client"
 )
 
@@ -131,6 +132,8 @@ func explainRefusal(err error, to client.Conversation) string {
 	switch reasonOf(err) {
 	case client.ReasonNoReadableDevice:
 		return fmt.Sprintf("%s has no device that can read encrypted messages; send it again when %[1]s has logged in with an app that encrypts", to)
+	case client.ReasonResetWhileWaiting:
+		return talk.ResetRefusal(to.User)
 	case client.ReasonSafetyNumberChanged:
 		return fmt.Sprintf("the safety number has changed; compare it with /safety %s, or /accept %[1]s", to)
 	}

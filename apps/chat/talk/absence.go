@@ -1,6 +1,9 @@
 package talk
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // Absent: the user Conversation has no device that could read a message. The unsent lines of that
 // conversation wait outside the SDK's queue until Returned. Number is the safety number, if there is one.
@@ -50,7 +53,16 @@ func (c *Conversation) dispatch(l *Line) []Effect {
 	if c.absence != nil {
 		return []Effect{Moved{c, l, Waiting}}
 	}
-	return []Effect{Post{Conversation: c.Peer, ID: l.ID, Text: l.typed, Content: l.content}, Moved{c, l, WaitsHere}}
+	return []Effect{c.post(l), Moved{c, l, WaitsHere}}
+}
+
+func (c *Conversation) post(l *Line) Post {
+	return Post{Conversation: c.Peer, ID: l.ID, Text: l.typed, Content: l.content, SafetyNumber: l.boundTo}
+}
+
+// ResetRefusal says why a line that has waited for a user was not sent.
+func ResetRefusal(user string) string {
+	return "the safety number with " + user + " changed while it waited; /back takes it back, to send it again"
 }
 
 // returned sends the lines that wait. The refusals are saved first, so that a crash cannot release them.
@@ -65,7 +77,7 @@ func (m *Model) returned(e Returned) (out []Effect) {
 		refusal := Settled{Conversation: c.Peer, ID: p.ID}
 		switch {
 		case reset:
-			refusal.Refusal = "the safety number with " + c.Peer + " changed while it waited; /back takes it back, to send it again"
+			refusal.Refusal = ResetRefusal(c.Peer)
 		case slices.Contains(e.Expired, p.ID):
 			refusal.Refusal = "the file expired on the server while it waited"
 		default:
@@ -74,11 +86,13 @@ func (m *Model) returned(e Returned) (out []Effect) {
 		out = append(out, m.settled(refusal)...)
 	}
 
+	// The key can still change before a line is encrypted, so the SDK checks the number again.
+	number := c.absence.Number
 	c.absence = nil
 	out = append(out, Save{Returned{Conversation: c.Peer}})
 	for _, l := range c.Pending {
 		if !l.failed {
-			l.Why = ""
+			l.Why, l.boundTo = "", cmp.Or(l.boundTo, number)
 			out = append(out, c.dispatch(l)...)
 		}
 	}

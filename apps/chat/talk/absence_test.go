@@ -74,3 +74,25 @@ func TestWaitingLineIsTakenBack(t *testing.T) {
 		t.Errorf("%d lines, %d drafts, absent: %v", lines, drafts, m.Conversation("bob").IsAbsent())
 	}
 }
+
+// The key can change after Returned, so the lines keep the number of their wait until they have a result.
+func TestLinesStayBoundToTheNumberOfTheirWait(t *testing.T) {
+	m := online()
+	m.Step(Submitted{"bob", "a1", "at four", at(1)})
+	m.Step(Absent{"bob", "111"})
+	m.Step(Returned{"bob", "111", nil})
+	m.Step(Submitted{"bob", "a2", "and milk", at(2)})
+	m.Step(Absent{"bob", "222"})
+	m.Step(Returned{"bob", "222", nil})
+	m.Step(Submitted{"bob", "a3", "welcome back", at(3)})
+
+	for _, m := range []*Model{m, compacted(m)} {
+		var numbers []string
+		for _, p := range m.Conversation("bob").Unsettled() {
+			numbers = append(numbers, p.SafetyNumber)
+		}
+		if !slices.Equal(numbers, []string{"111", "222", ""}) || m.Held() != 0 {
+			t.Errorf("the lines are bound to %q, and %d are held", numbers, m.Held())
+		}
+	}
+}

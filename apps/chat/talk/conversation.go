@@ -59,6 +59,7 @@ type Line struct {
 	paged   bool   // only the server's history has brought it
 	undone  bool   // the server has given its order again
 	typed   string // as it was typed, while it has no result
+	boundTo string // see Post.SafetyNumber
 	failed  bool
 	content *Composed // what to send, while it has no result; nil for plain text
 	early   []Arrived // changes that arrived before its result, or while it was unreadable
@@ -305,7 +306,7 @@ func (c *Conversation) Unsettled() []Post {
 	var posts []Post
 	for _, l := range c.Pending {
 		if !l.failed {
-			posts = append(posts, Post{Conversation: c.Peer, ID: l.ID, Text: l.typed, Content: l.content})
+			posts = append(posts, c.post(l))
 		}
 	}
 	return posts

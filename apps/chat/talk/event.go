@@ -224,6 +224,7 @@ type Save struct{ Event Event }
 type Post struct {
 	Conversation, ID, Text string
 	Content                *Composed
+	SafetyNumber           string // if the line has waited for its user, the number that it may be sent under
 }
 
 // MarkRead tells the server how far was read.

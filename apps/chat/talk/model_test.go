@@ -77,7 +77,7 @@ func want(t *testing.T, m *Model, screen string) {
 func TestTicks(t *testing.T) {
 	m := online()
 	does(t, m, Submitted{"bob", "a1", "hello", at(1)},
-		Save{Queued{"bob", "a1", "hello", at(1)}}, Post{"bob", "a1", "hello", nil})
+		Save{Queued{"bob", "a1", "hello", at(1)}}, Post{"bob", "a1", "hello", nil, ""})
 	want(t, m, "queued alice: hello\n")
 	does(t, m, Settled{Conversation: "bob", ID: "a1", Order: 1, Time: hlc(2)},
 		Save{Settled{Conversation: "bob", ID: "a1", Order: 1, Time: hlc(2)}})
@@ -218,7 +218,7 @@ func TestTyping(t *testing.T) {
 	does(t, m, Typed{"/to carol", at(14)}) // typing a command sends no typing event
 	m.Step(Typed{"x", at(15)})
 	does(t, m, Submitted{"bob", "a1", "x", at(16)},
-		Save{Queued{"bob", "a1", "x", at(16)}}, Post{"bob", "a1", "x", nil}, SendTyping{"bob", false}, Save{Drafted{"bob", ""}})
+		Save{Queued{"bob", "a1", "x", at(16)}}, Post{"bob", "a1", "x", nil, ""}, SendTyping{"bob", false}, Save{Drafted{"bob", ""}})
 	m.Step(LinkChanged{Link{State: Offline}})
 	does(t, m, Typed{"offline", at(20)})
 }

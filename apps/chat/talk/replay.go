@@ -65,6 +65,8 @@ func (c *Conversation) events(me string, horizon uint64) []Event {
 		events = append(events, l.changes(c.Peer)...)
 		if l.failed {
 			events = append(events, Settled{Conversation: c.Peer, ID: l.ID, Refusal: l.Why})
+		} else if l.boundTo != "" {
+			events = append(events, Absent{c.Peer, l.boundTo}, Returned{Conversation: c.Peer})
 		}
 	}
 	if c.absence != nil {

@@ -15,6 +15,8 @@ import (
 //     author saw a lock.
 //   - Content and keys go only to approved devices, under an accepted key (recipients, addresses, hasOnlyIDs,
 //     keyChangedInOutbox, forwardsKeys). README.md says who is trusted for what.
+//   - A message that has waited for its recipient goes only to the key that it has waited for
+//     (resetWhileWaiting). A password is enough to return with another key.
 //   - A user without keys, or with an unapproved device, is looked up again for a message (freshForPlaintext
 //     (directory.go), checkApprovals (send.go)). Neither first keys nor an approval make the server refuse
 //     the message.
@@ -143,6 +145,16 @@ func (dr *directory) keyChangedInOutbox(r sentRecord) bool {
 		return false
 	}
 	return dr.peer(r.To.User).Since > r.SealedAt
+}
+
+// resetWhileWaiting reports whether a message is bound to another safety number than the present one. While
+// there is no number, one of the two users has no account key, and nothing can be encrypted.
+func (m *Machine) resetWhileWaiting(o Outgoing) bool {
+	if o.SafetyNumber == "" {
+		return false
+	}
+	number := m.safetyNumber(o.To.User)
+	return number != "" && !sameCode(o.SafetyNumber, number)
 }
 
 // maySend reports whether a run may send a message, or a signal, to an identity in this session.

@@ -23,7 +23,16 @@ type sender struct {
 }
 
 // Encrypt returns what to transmit for a message. Every call uses new message keys.
-func (m *Machine) Encrypt(o Outgoing) Sealed { return m.sender.encrypt(o).refuseIfQuarantined() }
+func (m *Machine) Encrypt(o Outgoing) Sealed {
+	if m.resetWhileWaiting(o) {
+		return refused(ReasonReset, "the safety number changed while the message waited")
+	}
+	sealed := m.sender.encrypt(o).refuseIfQuarantined()
+	if r := sealed.Refusal; r != nil && r.Reason == ReasonNoReader && !m.Internal(o.ID) {
+		r.SafetyNumber = m.safetyNumber(o.To.User)
+	}
+	return sealed
+}
 
 func (sn *sender) encrypt(o Outgoing) Sealed {
 	id := canonicalID(o.ID)

@@ -41,6 +41,8 @@ type Outgoing struct {
 	TTLMs int64 `json:"ttlMs,omitempty"`
 	// QueuedAt is when the message entered the outbox, in Unix milliseconds. Without it, that counts as now.
 	QueuedAt int64 `json:"queuedAt,omitempty"`
+	// SafetyNumber is set for a direct message that may be encrypted only under that number.
+	SafetyNumber string `json:"safetyNumber,omitempty"`
 }
 
 // Sealed is what to transmit for a message, a signal or a status post.
@@ -76,6 +78,8 @@ type Refusal struct {
 	Code    string `json:"code,omitempty"`
 	Reason  string `json:"reason"`
 	Message string `json:"message"`
+	// SafetyNumber is the number at the time when Encrypt gave ReasonNoReader, if there was one.
+	SafetyNumber string `json:"safetyNumber,omitempty"`
 }
 
 func (r *Refusal) Error() string { return r.Message }
@@ -87,6 +91,7 @@ const (
 	ReasonWrongCode    = "wrong_code"
 	ReasonFailed       = "encryption_failed"
 	ReasonNoReader     = "no_readable_device"
+	ReasonReset        = "reset_while_waiting"
 	ReasonCannotResend = "cannot_resend"
 	ReasonForbidden    = "encrypt"
 	// ReasonQuarantined alone is retryable: the message stays in the outbox.

@@ -82,7 +82,7 @@ export class Cipher {
       });
       if (refusal && isQuarantined(refusal)) throw new RookeryError("unavailable", refusal.message, { reason: refusal.reason, retryable: true });
       if (refusal?.code) throw new RookeryError(refusal.code, refusal.message, { reason: refusal.reason === "encryption_failed" ? "" : refusal.reason });
-      if (refusal) throw new RookeryError("failed_precondition", refusal.message, { reason: refusal.reason });
+      if (refusal) throw new RookeryError("failed_precondition", refusal.message, refusal);
       if (!answered) return result as Result<O>;
       await answered;
     }

@@ -30,7 +30,7 @@ function checkText(field: string, text: unknown): string {
 /**
  * The keys of this device and the trust in others. A call waits for the server while the client is offline.
  * A refusal is `failed_precondition`, with the reason `device_not_approved`, `safety_number_changed`,
- * `no_readable_device`, `cannot_resend`, `wrong_code`, `encryption_failed` or `encryption_off`.
+ * `no_readable_device`, `reset_while_waiting`, `cannot_resend`, `wrong_code`, `encryption_failed` or `encryption_off`.
  */
 export class Encryption {
   readonly #port: CipherPort;

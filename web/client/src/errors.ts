@@ -11,6 +11,8 @@ export interface Problem {
   message: string;
   retryable: boolean;
   retryAfterMs: number;
+  /** With `no_readable_device`: the safety number at that time, if there was one, for the send option of this name. */
+  safetyNumber?: string;
 }
 
 /** What every call of the client rejects with, unless its `AbortSignal` ended it. */
@@ -20,6 +22,7 @@ export class RookeryError extends Error implements Problem {
   readonly reason: string;
   readonly retryable: boolean;
   readonly retryAfterMs: number;
+  declare readonly safetyNumber?: string;
 
   constructor(code: string, message: string, more: Partial<Problem> & ErrorOptions = {}) {
     super(message, more);
@@ -27,6 +30,7 @@ export class RookeryError extends Error implements Problem {
     this.reason = more.reason ?? "";
     this.retryable = more.retryable ?? false;
     this.retryAfterMs = more.retryAfterMs ?? 0;
+    if (more.safetyNumber) this.safetyNumber = more.safetyNumber;
   }
 }
 
@@ -43,7 +47,8 @@ export function errorOf(problem: Problem): RookeryError {
 /** Converts anything that was thrown. The code applies to errors that have none. */
 export function problemOf(thrown: unknown, code = "internal"): Problem {
   const e = thrown instanceof RookeryError ? thrown : new RookeryError(code, thrown instanceof Error ? thrown.message : String(thrown), { reason: storageReason(thrown) });
-  return { code: e.code, reason: e.reason, message: e.message, retryable: e.retryable, retryAfterMs: e.retryAfterMs };
+  const { reason, message, retryable, retryAfterMs, safetyNumber } = e;
+  return { code: e.code, reason, message, retryable, retryAfterMs, ...(safetyNumber && { safetyNumber }) };
 }
 
 export function problem(code: string, message: string, more?: Partial<Problem>): Problem {

@@ -19,6 +19,7 @@ export interface Plaintext {
   mentions?: string[];
   ttlMs?: number;
   queuedAt?: number;
+  safetyNumber?: string;
 }
 
 export interface Sealed {
@@ -171,7 +172,7 @@ export interface RestCall {
 export interface Response {
   error?: string;
   wait?: boolean;
-  refusal?: { code?: string; reason: string; message: string };
+  refusal?: { code?: string; reason: string; message: string; safetyNumber?: string };
   result?: unknown;
   writes?: Record<string, string | null>;
   sends?: Plaintext[];

@@ -18,6 +18,7 @@ export interface OutboxRecord {
   own?: true;
   /** See `SendOptions`. */
   after?: string;
+  safetyNumber?: string;
   allowPlaintext?: true;
   sent?: Stamp & { order: number; protection?: "encrypted" };
   error?: Problem;
@@ -44,7 +45,9 @@ export function newRecord(to: Conversation, content: Content | string, options: 
     push: options.push && Send_Push[options.push],
   });
   const after = options.after && checkMessageId("after", options.after);
-  return { send: toJson(SendSchema, send), queuedAt: Date.now(), awaited, after, ...(options.allowPlaintext === true && { allowPlaintext: true }) };
+  const { safetyNumber } = options;
+  if (safetyNumber !== undefined && typeof safetyNumber !== "string") throw invalid("safetyNumber: must be a string");
+  return { send: toJson(SendSchema, send), queuedAt: Date.now(), awaited, after, safetyNumber, ...(options.allowPlaintext === true && { allowPlaintext: true }) };
 }
 
 export function newOwnRecord(id: string, to: Conversation): OutboxRecord {
@@ -53,5 +56,6 @@ export function newOwnRecord(id: string, to: Conversation): OutboxRecord {
 
 export function outgoingOf(record: OutboxRecord): Outgoing {
   const { id, to, replyTo, mentions, kind, payload } = fromJson(SendSchema, record.send);
-  return { id, conversation: conversationOf(to), ...present({ replyTo, mentions }), content: decodeContent(kind, payload, replyTo), queuedAt: record.queuedAt };
+  const { queuedAt, safetyNumber } = record;
+  return { id, conversation: conversationOf(to), ...present({ replyTo, mentions, safetyNumber }), content: decodeContent(kind, payload, replyTo), queuedAt };
 }

@@ -216,8 +216,9 @@ export class Outbox {
     const { signal } = (lane.sealing = new AbortController());
     this.#sealing++;
     try {
+      const { queuedAt, safetyNumber } = entry.record;
       const sealed = cipher
-        ? await cipher.run({ op: "encrypt", message: { ...plaintextOf(entry.send), queuedAt: entry.record.queuedAt } }, { signal })
+        ? await cipher.run({ op: "encrypt", message: { ...plaintextOf(entry.send), queuedAt, safetyNumber } }, { signal })
         : { epoch: await this.#context.guard?.check(conversationOf(entry.send.to)) };
       if (!signal.aborted) this.#transmit(session, entry, sealedSend(entry.send, sealed), sealed.encrypted);
     } catch (e) {

@@ -121,6 +121,11 @@ export interface SendOptions {
    * new message fails too. An app that sends such messages again sets `after` to keep their order.
    */
   after?: string;
+  /**
+   * The `safetyNumber` of the `no_readable_device` that has made this message wait. If the number is another one when the message is
+   * encrypted, the message fails with `reset_while_waiting`.
+   */
+  safetyNumber?: string;
   /** Is the client's option of this name, for one message. */
   allowPlaintext?: boolean;
 }
@@ -133,6 +138,8 @@ export interface Outgoing {
   content: Content;
   mentions?: string[];
   queuedAt: number;
+  /** See `SendOptions`. */
+  safetyNumber?: string;
 }
 
 export type Role = "OWNER" | "ADMIN" | "MEMBER";

@@ -200,6 +200,21 @@ test("a message fails along with the one that it names, although the recipient i
   assert.deepEqual(await shown(ben, 2), ["encrypted first", "encrypted second"]);
 });
 
+test("a message that has waited does not go to an account key that came after its refusal", async (t) => {
+  const [anna, gone] = [await signUp(t), await signUp(t)];
+  const { number } = await anna.encryption.safety(gone.user);
+  await gone.logout();
+  await anna.queue(gone.user, "secret");
+  const { safetyNumber } = (await anna.next("failed")).error;
+  assert.ok(number && safetyNumber === number);
+
+  const thief = await link(t, gone.user);
+  if (!(await thief.encryption.status()).approved) await thief.encryption.reset();
+  await assert.rejects(anna.send(thief.user, "secret", { safetyNumber }), refused("reset_while_waiting"));
+  await anna.send(thief.user, "is that you?", { safetyNumber: (await anna.encryption.safety(thief.user)).number });
+  assert.deepEqual(await shown(thief, 1), ["encrypted is that you?"]);
+});
+
 /** A way to the node that can withhold a connection's answers. It stops after the chunk that has `gate.after`. */
 async function gatedNode(t: TestContext) {
   const gate = { url: "", after: "nothing yet", resume: (): void => undefined };

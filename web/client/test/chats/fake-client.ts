@@ -84,8 +84,8 @@ export class FakeClient {
     this.server.read = order;
   }
 
-  async queue(conversation: string, content: sdk.Content, { id = "", replyTo, after }: sdk.SendOptions) {
-    const message = { conversation, content, id, replyTo, queuedAt: Date.now() };
+  async queue(conversation: string, content: sdk.Content, { id = "", replyTo, after, safetyNumber }: sdk.SendOptions) {
+    const message = { conversation, content, id, replyTo, queuedAt: Date.now(), ...(safetyNumber && { safetyNumber }) };
     this.outbox.push(after ? { ...message, after } : message);
     this.#emit({ type: "queued", message });
     return message;

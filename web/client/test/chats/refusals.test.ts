@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { openChats } from "../../src/chats/index.js";
-import { problem } from "../../src/errors.js";
+import { problem, type Problem } from "../../src/errors.js";
 import { newId } from "../../src/ids.js";
 import type { RookeryError } from "../../src/index.js";
 import { FakeClient, settled } from "./fake-client.js";
@@ -47,6 +47,45 @@ test("onError gets a change that has waited through a reset, once", async (t) =>
     errors.map(({ reason }) => reason),
     ["reset_while_waiting"],
   );
+});
+
+test("a key that changes just after the refusal gets nothing that has waited", async (t) => {
+  const { client, bob, errors, timeline } = await open(t);
+  await timeline.send("secret");
+  const error = problem("failed_precondition", "logged out", { reason: "no_readable_device", safetyNumber: "1" });
+  Object.assign(bob, { number: "2", back: true });
+  const refused = [...client.outbox, edit].map((message) => ({ type: "failed", message, error }) as const);
+  await client.deliver(...refused);
+  await client.setState({});
+
+  assert.deepEqual(client.outbox, []);
+  const reasons = [timeline.getSnapshot().messages[0].error?.reason, ...errors.map(({ reason }) => reason)];
+  assert.deepEqual(reasons, ["reset_while_waiting", "reset_while_waiting"]);
+});
+
+test("what has waited is bound to its safety number, until the user sends it again", async (t) => {
+  const { client, bob, errors, timeline } = await open(t);
+  const loggedOut = (safetyNumber: string) =>
+    problem("failed_precondition", "logged out", { reason: "no_readable_device", safetyNumber });
+  const refuseAll = (error: Problem) =>
+    client.deliver(...client.outbox.map((message) => ({ type: "failed", message, error }) as const));
+  const numbers = () => client.outbox.map(({ safetyNumber }) => safetyNumber);
+  await client.deliver({ type: "failed", message: edit, error: loggedOut("1") });
+  const id = await timeline.send("secret");
+  bob.back = true;
+  await client.setState({});
+  assert.deepEqual(numbers(), ["1", "1"]);
+
+  bob.number = "2";
+  await refuseAll(loggedOut("2"));
+  await client.setState({});
+  assert.deepEqual(numbers(), ["1", "1"], "a second wait does not bind them to its number");
+
+  await refuseAll(problem("failed_precondition", "changed", { reason: "reset_while_waiting" }));
+  const reasons = [timeline.getSnapshot().messages[0].error?.reason, ...errors.map(({ reason }) => reason)];
+  assert.deepEqual(reasons, ["reset_while_waiting", "reset_while_waiting"]);
+  await timeline.retry(id);
+  assert.deepEqual(numbers(), [undefined]);
 });
 
 test("what is written in one millisecond leaves in order after each refusal, and only once all are held", async (t) => {

@@ -79,6 +79,7 @@ await test("what nobody could read waits for its recipient, and after a reset fo
     message: "logged out",
     retryable: false,
     retryAfterMs: 0,
+    safetyNumber: "111",
   };
   const refused = (id: string, content: Content, replyTo?: string): StoredEvent => ({
     type: "failed",
@@ -100,11 +101,11 @@ await test("what nobody could read waits for its recipient, and after a reset fo
       refused("deletion", { type: "delete" }, "regretted"),
     );
     const chat = await history.chat("ben");
-    assert.deepEqual([history.shown(), chat.absence], [["kept"], {}]);
+    assert.deepEqual([history.shown(), chat.absence], [["kept"], { refusedUnder: "111" }]);
 
     chat.absence = { number: before };
     await history.add(edit);
-    await endAbsence(history, chat, after, [history.message("kept", "ben")]);
+    await endAbsence(history, chat, after);
     assert.deepEqual(
       [
         history.message("kept", "ben").state,

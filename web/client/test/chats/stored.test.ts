@@ -108,7 +108,7 @@ await test("a stored chat knows its newest orders, and forgets the ticks of one 
 await test("a stored wait for a logged-out user opens, and another reset refuses what it holds", async () => {
   const history = await openFixture("absence");
   const chat = await history.chat("ben");
-  await endAbsence(history, chat, "333", [history.message("held", "ben")]);
+  await endAbsence(history, chat, "333");
   assert.equal(history.message("held", "ben").state, "failed");
   assert.deepEqual(
     chat.refusedChanges?.map(({ content }) => content),

@@ -43,6 +43,8 @@ export interface Message {
   state?: "held" | "queued" | "failed";
   /** A held copy points to its original's upload, which may reveal where a photo was taken; see sending/copies.ts. */
   uncheckedCopy?: boolean;
+  /** An unsent message that has waited for its recipient may be encrypted only under this number. */
+  safetyNumber?: string;
   /** Why it has failed. */
   problem?: Partial<Record<"code" | "reason" | "name" | "message", string>>;
   /** The recipients who still cannot decrypt it. Absent if nobody has ever reported that. */
@@ -240,6 +242,8 @@ export interface Absence {
   /** Set during the wait. `number` is the safety number at its start, once known: empty if there was none. */
   absence?: {
     number?: string;
+    /** The number that the refusal has named. The first check of the user makes it `number`. */
+    refusedUnder?: string;
     /** Since when the user has a device without keys, by this device's clock. */
     keylessSince?: number;
   };

@@ -1,5 +1,6 @@
 // The rows of what the server does not have. What is sent to a user who has no device that could read it is held
 // until that user is back. Changes have no row, so their chat keeps them.
+import type { Problem } from "../../errors.js";
 import { isGroup, timeOfId } from "../../ids.js";
 import type { Outgoing } from "../../types.js";
 import { isAmendment, isUnknownControl } from "./kinds.js";
@@ -33,10 +34,10 @@ export const lostProblem = {
 
 /** The row of a message in the outbox. An amendment has none. */
 export function waitingMessage(records: Records, outgoing: Outgoing): Message | undefined {
-  const { conversation: chat, id, content: body, replyTo, mentions } = outgoing;
+  const { conversation: chat, id, content: body, replyTo, mentions, safetyNumber } = outgoing;
   if (isAmendment(body)) return undefined;
   const place = { order: 0, time: records.serverTime(outgoing.queuedAt), position: waitingPosition(outgoing) };
-  return { ...place, chat, id, from: records.me, body, replyTo, mentions, state: "queued", revision: 0 };
+  return { ...place, chat, id, from: records.me, body, replyTo, mentions, safetyNumber, state: "queued", revision: 0 };
 }
 
 /** Stores a message behind all that wait, even if the device's clock has been set back. */
@@ -91,12 +92,17 @@ export function waitsForRecipient({ conversation }: Outgoing, { reason }: { reas
   return reason === "no_readable_device" && !isGroup(conversation);
 }
 
+/** Reports whether the chat keeps a refused change, to send it later or to ask the user. */
+export function keepsChange(change: Outgoing, error: { reason: string }): boolean {
+  return waitsForRecipient(change, error) || error.reason === resetProblem.reason;
+}
+
 /** Reports whether a chat waits for its user, or has changes left from such a wait. */
 export function isWaiting(chat: Absence | undefined): boolean {
   return Boolean(chat?.absence ?? chat?.heldChanges?.length);
 }
 
-export async function recordRefusal(records: Records, outgoing: Outgoing, error: { reason: string }): Promise<void> {
+export async function recordRefusal(records: Records, outgoing: Outgoing, error: Problem): Promise<void> {
   if (error.reason === "encrypted") {
     const chat = await records.chat(outgoing.conversation);
     noteEncryptedSince(chat, localPosition(chat.time));
@@ -106,10 +112,14 @@ export async function recordRefusal(records: Records, outgoing: Outgoing, error:
   const message = stored ?? waitingMessage(records, outgoing);
 
   if (waitsForRecipient(outgoing, error)) {
-    (await records.chat(outgoing.conversation)).absence ??= {};
+    (await records.chat(outgoing.conversation)).absence ??= { refusedUnder: error.safetyNumber };
     await (message ? records.put({ ...message, state: "held" }) : holdChange(records, outgoing));
   } else if (message) {
     await records.put(failed(message, error));
+  } else if (keepsChange(outgoing, error)) {
+    const chat = await records.chat(outgoing.conversation);
+    chat.refusedAsKeyless = undefined;
+    chat.refusedChanges = [...(chat.refusedChanges ?? []).filter(({ id }) => id !== outgoing.id), outgoing];
   }
 }
 
@@ -138,19 +148,31 @@ export async function failOrphans(records: Records, chat: string, outbox: Outgoi
   }
 }
 
-/** Ends the wait for a user who is back with this safety number. `held` are the chat's held messages. */
-export async function endAbsence(records: Records, chat: Chat, number: string, held: Message[]): Promise<void> {
+/** Ends the wait for a user who is back with this safety number. */
+export async function endAbsence(records: Records, chat: Chat, number: string): Promise<void> {
   const before = chat.absence?.number;
   chat.absence = undefined;
-  if (!before || before === number) return;
+  if (!before || before === number) return bindHeld(records, chat, number);
 
   // A password is enough for a reset, so the user decides whether the new key gets what has waited.
   chat.refusedAsKeyless = undefined;
-  await refuseHeld(records, chat, held);
+  await refuseHeld(records, chat);
+}
+
+/** The key can still change before a message is encrypted, so the client checks the number again. */
+async function bindHeld(records: Records, chat: Chat, safetyNumber: string): Promise<void> {
+  for (const message of await heldIn(records, chat)) {
+    await records.put({ ...message, safetyNumber: message.safetyNumber ?? safetyNumber });
+  }
+  for (const change of chat.heldChanges ?? []) change.safetyNumber ??= safetyNumber;
+}
+
+async function heldIn(records: Records, chat: Chat): Promise<Message[]> {
+  return (await records.since(chat.id, waitingStart)).filter(({ state }) => state === "held");
 }
 
 /** Ends the wait for a user who is logged in without encryption, unless that device may still be making its keys. */
-export async function noteKeyless(records: Records, chat: Chat, now: number, held: Message[]): Promise<void> {
+export async function noteKeyless(records: Records, chat: Chat, now: number): Promise<void> {
   const { absence } = chat;
   if (!absence) return;
   absence.keylessSince ??= now;
@@ -159,7 +181,7 @@ export async function noteKeyless(records: Records, chat: Chat, now: number, hel
 
   chat.absence = undefined;
   chat.refusedAsKeyless = true;
-  await refuseHeld(records, chat, held);
+  await refuseHeld(records, chat);
 }
 
 /** Why the last wait has ended without sending. */
@@ -167,8 +189,8 @@ export function whyRefused(chat: Absence | undefined): typeof resetProblem {
   return chat?.refusedAsKeyless ? keylessProblem : resetProblem;
 }
 
-async function refuseHeld(records: Records, chat: Chat, held: Message[]): Promise<void> {
-  for (const message of held) await failHeld(records, message, whyRefused(chat));
+async function refuseHeld(records: Records, chat: Chat): Promise<void> {
+  for (const message of await heldIn(records, chat)) await records.put(failed(message, whyRefused(chat)));
   chat.refusedChanges = [...(chat.refusedChanges ?? []), ...(chat.heldChanges ?? [])];
   chat.heldChanges = undefined;
 }

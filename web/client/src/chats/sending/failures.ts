@@ -3,7 +3,7 @@ import { RookeryError, type Problem } from "../../errors.js";
 import type { Outgoing } from "../../types.js";
 import type { Model } from "../model.js";
 import { isAmendment } from "../rules/kinds.js";
-import { waitsForRecipient, whyRefused } from "../rules/unsent.js";
+import { keepsChange, whyRefused } from "../rules/unsent.js";
 
 export function reportFailedChange(model: Model, change: Outgoing, problem: Pick<Problem, "code" | "message">): void {
   const text = `the ${change.content.type} for the message ${change.replyTo} was not sent: ${problem.message}`;
@@ -22,7 +22,7 @@ export function reportFailedChanges(model: Model): void {
   }
 
   model.client.on("failed", ({ message, error }) => {
-    if (isAmendment(message.content) && !waitsForRecipient(message, error)) reportFailedChange(model, message, error);
+    if (isAmendment(message.content) && !keepsChange(message, error)) reportFailedChange(model, message, error);
   });
   model.loaded.add((rows) => {
     for (const { id, refusedChanges } of rows) if (refusedChanges?.length) model.attempt(reportRefused(id));

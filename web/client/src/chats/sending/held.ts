@@ -107,13 +107,14 @@ export class Held {
     const { encryption } = model.client;
     const isBack = absence.number !== undefined && (await encryption.hasReader(user));
     const { number = "", keyless } = await encryption.safety(user);
-    const held = await this.messages(user);
     if (isBack) {
-      await model.update(user, (chat, writer) => endAbsence(writer, chat, number, held));
+      await model.update(user, (chat, writer) => endAbsence(writer, chat, number));
     } else if (keyless) {
-      await model.update(user, (chat, writer) => noteKeyless(writer, chat, Date.now(), held));
+      await model.update(user, (chat, writer) => noteKeyless(writer, chat, Date.now()));
     } else if (absence.number === undefined || absence.keylessSince !== undefined) {
-      await model.update(user, (chat) => (chat.absence &&= { number: absence.number ?? number }));
+      // The user may be back with another key by now, so the refusal's number counts.
+      const atStart = absence.number ?? absence.refusedUnder ?? number;
+      await model.update(user, (chat) => (chat.absence &&= { number: atStart }));
     }
   }
 
@@ -140,14 +141,15 @@ export class Held {
     const queued = model.client.outbox.some((outgoing) => outgoing.id === id);
     if (message?.state !== "held" || !isContent(message.body) || queued) return true;
 
-    const { body, replyTo, mentions } = message;
+    const { body, replyTo, mentions, safetyNumber } = message;
     const mustWait = () => isFile(body) && !model.online;
     if (mustWait()) return false;
     try {
       await checkPlaintext(model, conversation, body); // before a file is uploaded
       const content = isFile(body) ? await this.#withFileOnServer(message, body) : body;
       const stillHeld = (await model.message(conversation, id))?.state === "held";
-      if (stillHeld) return await this.#queueUnlessAbsent({ conversation, id, content, replyTo, mentions });
+      const unsent = { conversation, id, content, replyTo, mentions, safetyNumber };
+      if (stillHeld) return await this.#queueUnlessAbsent(unsent);
     } catch (error) {
       if (mustWait()) return false;
       await model.write((writer) => failHeld(writer, message, error));

@@ -47,7 +47,8 @@ export class Queue {
   }
 
   /** It awaits nothing before the client has the message, so that a repeated timer stays ahead of it. */
-  async #enqueue({ conversation, id, content, replyTo, mentions, after }: Unsent, target?: Message): Promise<void> {
+  async #enqueue(unsent: Unsent, target?: Message): Promise<void> {
+    const { conversation, id, content, replyTo, mentions, after, safetyNumber } = unsent;
     const model = this.#model;
     const chat = model.chats.get(conversation);
     if (content.type === "timer") this.#replacedTimers.set(conversation, chat?.timers.at(-1)?.position);
@@ -61,6 +62,7 @@ export class Queue {
       id,
       replyTo,
       after,
+      safetyNumber,
       mentions: mentions ?? mentionsIn(conversation, content),
       ttlSeconds: lasts || seconds === 0 ? undefined : seconds,
       push: changesOthers(content) ? "NONE" : undefined,

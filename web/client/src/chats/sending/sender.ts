@@ -123,7 +123,8 @@ export class Sender {
   /** Carries out the user's decision about the changes that have waited through a reset. */
   async settleRefusedChanges(id: string, decision: "send" | "discard"): Promise<void> {
     await this.#model.update(id, (chat) => {
-      if (decision === "send") chat.heldChanges = [...(chat.refusedChanges ?? []), ...(chat.heldChanges ?? [])];
+      const unbound = (chat.refusedChanges ?? []).map((change) => ({ ...change, safetyNumber: undefined }));
+      if (decision === "send") chat.heldChanges = [...unbound, ...(chat.heldChanges ?? [])];
       chat.refusedChanges = undefined;
     });
     this.held.release(id);
