@@ -49,7 +49,8 @@ export function Bubble({ message, album, first, last, wanted, tick }: BubbleProp
   const selecting = useComputed(() => selection.value !== undefined).value;
   const ids = messages.map((one) => one.id).join(" ");
   const starred = useMemo(() => computed(() => messages.some((one) => isStarred(chat, one.id))), [ids]).value;
-  const changed = useMemo(() => computed(() => chatOf(chat)?.sentChanges?.some(({ target }) => messages.some((one) => one.id === target))), [ids]).value;
+  const changedLately = useMemo(() => computed(() => chatOf(chat)?.sentChanges?.some(({ target }) => messages.some((one) => one.id === target))), [ids]).value;
+  const changed = changedLately || messages.some((one) => one.earlierChanges);
   const missed = (tick === "unreadable" || tick === "undelivered" || tick === "unconfirmed") && body.type !== "deleted";
   if (isNotice(body)) {
     return (

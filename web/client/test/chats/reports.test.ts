@@ -7,7 +7,10 @@ import { replay } from "../../src/chats/rules/replay.js";
 import { lostChanges } from "../../src/chats/rules/reports.js";
 import { tickOf } from "../../src/chats/rules/ticks.js";
 import { endAbsence, waitingMessage } from "../../src/chats/rules/unsent.js";
-import { from, History, receipt, report, text } from "./testing.js";
+import { memoryStorage } from "../../src/chats/storage/memory.js";
+import { Writer } from "../../src/chats/storage/writer.js";
+import { newId } from "../../src/ids.js";
+import { from, having, History, receipt, report, text } from "./testing.js";
 
 await test("ticks follow the watermarks, except for what was never delivered", async () => {
   const history = new History();
@@ -199,6 +202,58 @@ await test("a report stays open behind newer messages and a bot's reports, until
 
 const reported = async (history: History) =>
   (await history.chat("g_1")).openReports?.map(({ id, target }) => `${id} on ${target}`) ?? [];
+
+await test("the report of a change finds its target behind hundreds of later changes", async (t) => {
+  const changes: Content[] = [{ type: "edit", text: "at nine" }, { type: "reaction", emoji: "👍" }, { type: "delete" }];
+  for (const change of changes) {
+    const [history, id] = [new History(), newId()];
+    await history.add(from("me", 1, text("at noon")), having({ id }, from("me", 2, change, "m1")));
+    for (let order = 3; order < 603; order += 2)
+      await history.add(from("ann", order, text("x")), from("me", order + 1, changes[1], `m${order}`));
+    const chat = await history.chat("g_1");
+    const lost = () => lostChanges(chat, history.message("m1"), "me").map(({ unreadableFor }) => unreadableFor);
+    assert.equal(chat.sentChanges?.length, 256);
+
+    await history.add(report(id), report(id, false, "ann"), report(id, true, "ann"));
+    assert.deepEqual([lost(), await reported(history)], [[["ben"]], [`${id} on m1`]], change.type);
+    await history.add(from("me", 700, change, "m1"));
+    assert.deepEqual([lost(), await reported(history)], [[], []], `${change.type} was sent again`);
+
+    const search = t.mock.method(history, "findLast");
+    await history.add(report(`7${newId().slice(1)}`));
+    assert.equal(search.mock.callCount(), 0, "an early report of a new message reads no rows");
+  }
+});
+
+await test("a chat stays marked for a report that later ones have displaced, until it ends or is dismissed", async () => {
+  for (const [users, messages] of [
+    [1, 40],
+    [200, 3],
+  ]) {
+    const storage = memoryStorage();
+    const write = <T>(work: (writer: Writer) => Promise<T>) =>
+      storage.write(async (tables) => {
+        const writer = new Writer(tables, "me", () => 1e9);
+        await work(writer);
+        await writer.finish();
+        return [...new Set((await writer.chat("g_1")).openReports?.map(({ target }) => target))];
+      });
+    const add = (events: StoredEvent[]) => write((writer) => record(writer, events, "live"));
+    const orders = Array.from({ length: messages }, (_, i) => i + 1);
+    const reports = (orders: number[], readable: boolean) =>
+      orders.flatMap((order) => Array.from({ length: users }, (_, i) => report(`m${order}`, readable, `user${i}`)));
+    await add(orders.map((order) => from("me", order, text("x"))));
+
+    await add(reports(orders, false));
+    await add(reports(orders.slice(1), true));
+    assert.deepEqual(await add(reports([1], true).slice(1)), ["m1"], "one user still lacks the first message");
+    assert.deepEqual(await add(reports([1], true)), []);
+
+    await add(reports(orders, false));
+    await write(async (writer) => delete (await writer.chat("g_1")).openReports);
+    assert.deepEqual(await add(reports([2], true)), [], "dismissed reports do not return");
+  }
+});
 
 await test("an expired message or change is reported behind newer messages, until the user acts", async () => {
   const history = new History();

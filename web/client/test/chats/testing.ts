@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import type { Content, Message as Accepted, MessagePage, StoredEvent } from "../../src/index.js";
 import { recordPage } from "../../src/chats/rules/pages.js";
+import { byPosition } from "../../src/chats/rules/positions.js";
 import { record } from "../../src/chats/rules/record.js";
 import { type Records, newChat, type Chat, type Message } from "../../src/chats/rules/rows.js";
 
@@ -29,6 +30,9 @@ export class History implements Records {
     return Promise.resolve(
       [...this.messages.values()].filter((message) => message.chat === chat && message.position >= position),
     );
+  }
+  async findLast(chat: string, test: (message: Message) => boolean) {
+    return (await this.since(chat, "")).sort(byPosition).findLast(test);
   }
   async sentSince(chat: string, order: number) {
     return (await this.since(chat, "")).filter((message) => message.from === this.me && message.order >= order);

@@ -22,7 +22,7 @@ function withReaction(target: Message, user: string, order: number, emoji: strin
 }
 
 function withoutContent(target: Message): Message {
-  const changes = { reactions: undefined, editOrder: undefined, earlyEdit: undefined };
+  const changes = { reactions: undefined, editOrder: undefined, earlyEdit: undefined, earlierChanges: undefined };
   return { ...target, ...changes, body: { type: "deleted" }, replyTo: undefined, mentions: undefined };
 }
 

@@ -95,7 +95,8 @@ async function applyChange(records: Records, chat: Chat, change: Change, target:
 
   // A deletion that is sent again changes nothing here, and still replaces the one that was lost.
   const counts = content.type === "delete" ? amended.body.type === "deleted" : amended !== target;
-  if (counts && change.from.user === records.me && change.source !== "page") awaitReports(chat, change, target);
+  const isOwn = change.from.user === records.me && change.source !== "page";
+  if (counts && isOwn) await awaitReports(records, chat, change, amended);
 }
 
 async function storeAmended(records: Records, chat: Chat, change: Change, amended: Message): Promise<void> {
@@ -122,10 +123,10 @@ export async function forgetContent(records: Records, chat: Chat, message: Messa
 }
 
 /** Remembers the user's own change, because recipients report by its id that they cannot read it. */
-function awaitReports(chat: Chat, change: Change, target: Message): void {
+function awaitReports(records: Records, chat: Chat, change: Change, target: Message): Promise<void> {
   const sent = { id: change.id, target: target.id, type: change.content.type, order: change.order };
   const unreadableFor = takeEarlyReport(chat, change.id) ?? change.unreadableFor;
-  noteSentChange(chat, unreadableFor ? { ...sent, unreadableFor } : sent, target);
+  return noteSentChange(records, chat, unreadableFor ? { ...sent, unreadableFor } : sent, target);
 }
 
 function noteReaction(chat: Chat, { id, from: { user } }: Change, target: string, emoji: string): void {

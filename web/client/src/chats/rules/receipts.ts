@@ -3,7 +3,16 @@ import { isGroup } from "../../ids.js";
 import type { ReadabilityEvent, ReceiptEvent } from "../../types.js";
 import { isContent } from "./kinds.js";
 import { endRequest } from "./marks.js";
-import { closeReports, lackOnlyChange, lostChanges, nobody, openReports } from "./reports.js";
+import {
+  closeReports,
+  findChange,
+  lackOnlyChange,
+  lostChanges,
+  nobody,
+  onlyDisplaced,
+  openReports,
+  updateChange,
+} from "./reports.js";
 import type { Chat, Message, Records, Ticks } from "./rows.js";
 import { advanceTicks, tickOf } from "./ticks.js";
 import { markSeen } from "./unread.js";
@@ -52,7 +61,7 @@ export async function recordReadability(records: Records, event: ReadabilityEven
   const { id, users } = event;
   const chat = await records.chat(event.conversation);
   const message = await records.get(chat.id, id);
-  const change = chat.sentChanges?.find((sent) => sent.id === id);
+  const [change, target] = message ? [] : await findChange(records, chat, id);
   // A group's message stays undelivered, because other members may lack it too.
   if (event.readable) closeReports(chat, id, message && isGroup(chat.id) ? users : [...users, nobody]);
 
@@ -60,12 +69,33 @@ export async function recordReadability(records: Records, event: ReadabilityEven
     if (needsAction(message)) openReports(chat, id, id, newlyUnable(event, message.unreadableFor));
     await records.put({ ...message, unreadableFor: unableAfter(event, message.unreadableFor) });
   } else if (change) {
-    const target = await records.get(chat.id, change.target);
     openReports(chat, id, change.target, lackOnlyChange(newlyUnable(event, change.unreadableFor), target));
-    change.unreadableFor = unableAfter(event, change.unreadableFor);
+    await updateChange(records, chat, { ...change, unreadableFor: unableAfter(event, change.unreadableFor) });
   } else {
     keepEarlyReport(chat, id, unableAfter(event, takeEarlyReport(chat, id)));
   }
+}
+
+/** Keeps a chat marked when a user's later reports have ended, and a message still shows one that they displaced. */
+export async function reopenDisplaced(records: Records, chat: Chat): Promise<void> {
+  if (!chat.openReports) delete chat.displacedReports; // the user has dismissed all reports
+  for (let users = onlyDisplaced(chat); users.length > 0; users = onlyDisplaced(chat)) {
+    const reportsOn = (message: Message) =>
+      shownReports(chat, message, records.me).filter(({ user }) => users.includes(user));
+    const message = await records.findLast(chat.id, (message) => reportsOn(message).length > 0);
+    if (message) for (const { id, user } of reportsOn(message)) openReports(chat, id, message.id, [user]);
+    else chat.displacedReports = chat.displacedReports?.filter((user) => !users.includes(user));
+  }
+}
+
+/** Who lacks a message, or one of the user's changes of it. */
+function shownReports(chat: Chat, message: Message, me: string): { id: string; user: string }[] {
+  const lost = lostChanges(chat, message, me).map(({ id, unreadableFor = [nobody] }) => ({ id, users: unreadableFor }));
+  if (message.from === me && needsAction(message)) {
+    const hasExpired = tickOf(message, chat) === "undelivered";
+    lost.push({ id: message.id, users: hasExpired ? [nobody] : (message.unreadableFor ?? []) });
+  }
+  return lost.flatMap(({ id, users }) => users.map((user) => ({ id, user })));
 }
 
 /** A report may be repeated after the user has acted on it, so only new users count. */

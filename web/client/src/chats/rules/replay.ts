@@ -50,7 +50,7 @@ function replayOne(stored: Message, newId: () => string, own?: Own): Accepted[] 
   const shared = { conversation: chat, time: stored.time, clock: clockOf(stored.position), protection: vouched };
   const message = { ...shared, id, from: { user: from, device }, order, replyTo, unreadableFor };
   const amendment = (user: string, order: number, content: Amendment): Accepted => {
-    const sent = user === own?.user ? sentChange(own.chatOf(chat), id, content.type) : undefined;
+    const sent = user === own?.user ? sentChange(own.chatOf(chat), stored, content.type) : undefined;
     const identity = { id: sent?.id ?? newId(), order: sent?.order ?? order, unreadableFor: sent?.unreadableFor };
     return { ...shared, ...identity, from: { user, device: user === from ? device : 0 }, replyTo: id, content };
   };

@@ -49,6 +49,8 @@ export interface Message {
   problem?: Partial<Record<"code" | "reason" | "name" | "message", string>>;
   /** The recipients who still cannot decrypt it. Absent if nobody has ever reported that. */
   unreadableFor?: string[];
+  /** The user's changes of it for which the chat's `sentChanges` has no more room. */
+  earlierChanges?: SentChange[];
   /** The user has sent its content to them as a new message. */
   copied?: boolean;
 
@@ -133,6 +135,10 @@ interface Reports {
   earlyReports?: { id: string; users: string[] }[];
   /** Oldest first. Recipients report a change by its id. */
   sentChanges?: SentChange[];
+  /** The latest time in the id of a change that has moved to its target's `earlierChanges`. */
+  changesMovedUpTo?: number;
+  /** The users with reports for which `openReports` had no room. */
+  displacedReports?: string[];
   /** Who lacks the message or change `id`, until the user has acted. The message `target` shows the report. */
   openReports?: { user: string; id: string; target: string }[];
 }
@@ -288,6 +294,8 @@ export interface Records {
   get(chat: string, id: string): Promise<Message | undefined>;
   /** The messages from a position on. */
   since(chat: string, position: string): Promise<Message[]>;
+  /** The newest message that passes a test. This may read the whole chat. */
+  findLast(chat: string, test: (message: Message) => boolean): Promise<Message | undefined>;
   /** The user's messages from an order on, oldest first. */
   sentSince(chat: string, order: number): Promise<Message[]>;
   put(message: Message): Promise<void>;

@@ -2,6 +2,7 @@
 import { forgetContent } from "../rules/changes.js";
 import { hasEnded, isQuiet, isReassignment } from "../rules/kinds.js";
 import { chatStart, timeOf } from "../rules/positions.js";
+import { reopenDisplaced } from "../rules/receipts.js";
 import { newChat, type Chat, type Message, type Records } from "../rules/rows.js";
 import { isMissed } from "../rules/ticks.js";
 import { forgetUnfetched } from "../rules/unfetched.js";
@@ -51,6 +52,10 @@ export class Writer implements Records {
     return this.tables.since(chat, position);
   }
 
+  findLast(chat: string, test: (message: Message) => boolean): Promise<Message | undefined> {
+    return this.tables.findLast(chat, test);
+  }
+
   async sentSince(chat: string, order: number): Promise<Message[]> {
     const isSent = (message: Message) => message.from === this.me && message.order > 0;
     const earlier = await this.tables.findLast(chat, (message) => isSent(message) && message.order < order);
@@ -76,7 +81,10 @@ export class Writer implements Records {
 
   /** Saves each chat that the transaction has touched, once. */
   async finish(): Promise<Written> {
-    for (const chat of this.#touched.values()) await saveChat(this.tables, chat);
+    for (const chat of this.#touched.values()) {
+      await reopenDisplaced(this, chat);
+      await saveChat(this.tables, chat);
+    }
 
     const chats = [...this.#touched.keys()];
     const uncleared = chats.filter((chat) => !this.#cleared.has(chat));
