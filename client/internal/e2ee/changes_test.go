@@ -1,6 +1,7 @@
 package e2ee
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/google/uuid"
@@ -88,5 +89,30 @@ func TestASiblingVouchesForAChange(t *testing.T) {
 	w.pass(holdTime)
 	if got := anna.reportsOn(id); got != "cannotRead canRead " {
 		t.Errorf("the sender was told %q", got)
+	}
+}
+
+// A report travels in the direct conversation, so it needs no membership.
+func TestAChangeIsReportedByAMemberWhoHasLeftSince(t *testing.T) {
+	for _, replaced := range []bool{false, true} {
+		w := newWorld(t)
+		anna, ben := w.link("anna"), w.link("ben")
+		w.setMembers("g_1", "anna", "ben")
+		anna.send("g_1", "at noon")
+		ben.offline = true
+		id := anna.change(Conversation{Group: "g_1"}, anEdit)
+		w.setMembers("g_1", "anna")
+
+		if replaced {
+			w.replace(ben, true)
+		} else {
+			ben.lose(prefixSenderKeys)
+			ben.offline = false
+		}
+		w.run()
+		w.pass(holdTime)
+		if got := anna.reportsOn(id); !strings.HasPrefix(got, "cannotRead ") {
+			t.Errorf("replaced %v: the sender was told %q", replaced, got)
+		}
 	}
 }
