@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/user"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
@@ -32,7 +33,7 @@ func (p *phone) expectNotices(want int) {
 }
 
 func (c *chat) formerRows() int {
-	return c.stored(1, team, 'L') + c.stored(1, team, 'T') + c.stored(1, team, 'W')
+	return c.stored(1, team, 'L') + c.stored(1, team, 'T') + c.stored(1, team, 'W') + c.stored(1, team, 'Y')
 }
 
 // Whoever may have a post, and can no longer read its removal in the log, gets that in the mailbox.
@@ -104,5 +105,55 @@ func TestFormerSubscribersAreForgotten(t *testing.T) {
 		if c.rest(); (c.formerRows() != 0) != (keep == actor.Forever) {
 			t.Errorf("with a history of %d ms, %d rows are left", keep, c.formerRows())
 		}
+	}
+}
+
+// A channel keeps only its last removals in memory. A subscriber whose device was offline for more of them gets
+// them all when it leaves, in order and once, also if the leader changes meanwhile.
+func TestLeavingSubscriberGetsEveryRemoval(t *testing.T) {
+	const removals = limits.ChannelPostRemovals + 10
+	c := newChat(t, 2*removals)
+	phones := append(c.channel("alice", "first", "second", "stays"), c.register("late1"))
+	for i := range removals {
+		if i == removals-1 {
+			c.must(c.set("alice", "late1", nil))
+		}
+		c.must(c.ask(team, c.removal("alice", team, phones[0].say(team, "secret", nil))))
+		c.after(10 * time.Millisecond)
+	}
+	for _, user := range []string{"first", "second", "late1"} {
+		c.must(c.remove("alice", user))
+	}
+	c.commitAndCrash(1)
+	for i, want := range []int{0, removals, removals, 0, 1} {
+		phones[i].expectRemovalsInOrder(want)
+	}
+
+	c.must(c.call("alice", &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Delete{}}))
+	c.after(3 * time.Second)
+	phones[3].expectRemovalsInOrder(removals)
+	c.jump(user.DefaultSettings().TimeToLive)
+	c.expectForgotten()
+}
+
+// expectRemovalsInOrder reads every page of the mailbox.
+func (p *phone) expectRemovalsInOrder(want int) {
+	p.chat.t.Helper()
+	user, list := p.origin.GetUser(), &nodepb.List{Limit: 100}
+	var orders []uint64
+	for {
+		entries := p.chat.ask(user, &nodepb.Ask{Asker: user, Device: p.origin.GetDevice(), Body: &nodepb.Ask_List{List: list}}).GetPage().GetEntries()
+		if len(entries) == 0 {
+			break
+		}
+		for _, e := range entries {
+			if m := e.GetMessage(); m.GetRemovedBy() != "" {
+				orders = append(orders, m.GetOrder())
+			}
+		}
+		list = &nodepb.List{Limit: 100, After: entries[len(entries)-1].GetSeq()}
+	}
+	if got := len(orders); got != want || !slices.IsSorted(orders) || len(slices.Compact(orders)) != got {
+		p.chat.t.Errorf("%s has %d removals, want %d in order: %v", user, got, want, orders)
 	}
 }

@@ -9,7 +9,7 @@ const (
 	ChannelRateFactor   = 10      // a channel may deliver so many times as much as a group
 	ChannelRemovals     = 4096    // recent removals that a channel remembers for its gateways
 	ChannelNotices      = 1024    // events in a mailbox beyond which a channel adds none
-	ChannelPostRemovals = 256     // that a channel keeps for subscribers who leave or have left
+	ChannelPostRemovals = 256     // that a channel keeps in memory for subscribers who leave or have left
 	ChannelErase        = 128     // members of a deleted channel that one step removes, or former ones that it tells
 	ChannelErasePause   = 20 * time.Millisecond
 

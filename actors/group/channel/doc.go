@@ -7,8 +7,8 @@
 //
 // A channel may have too many members for memory, so their rows are read one at a time
 // (subscribers.go). A change of one takes no order, and is relayed to that user only. So is the removal
-// of a post to a former subscriber (former.go). A deleted channel removes its members in steps
-// (erasure.go).
+// of a post to a former subscriber (former.go, backlog.go). A deleted channel removes its members in
+// steps (erasure.go).
 //
 //	channel <- ReadChannel ----  session   checks the membership, reads a page (page.go)
 //	        <- FollowChannel --  gateway   waits for the next entries or removals (feed.go)

@@ -55,7 +55,6 @@ func (c *Channel) eraseNext(o *core.Output) {
 		if repeated >= limits.ChannelErase {
 			break
 		}
-		repeated += c.former.repeat(o, m)
 		if c.row.GetRemains() != nil { // a backend may still remove a post
 			c.addFormer(o, m)
 		}
@@ -63,6 +62,7 @@ func (c *Channel) eraseNext(o *core.Output) {
 		x.after = m.GetMember().GetUser()
 		c.subscribers.counters.Members--
 		c.subscribers.write(o, x.after, nil)
+		repeated += c.repeatRemovals(o, m)
 		c.Notify(o, "", storepb.GroupEvent_DELETED, m.GetMember())
 	}
 	c.subscribers.saveCounters(o)

@@ -124,7 +124,7 @@ func (c *Channel) Unsubscribe(o *core.Output, user string) {
 // TellLeaver makes a member a former subscriber, and tells it so.
 func (c *Channel) TellLeaver(o *core.Output, by string, m *storepb.GroupMemberRow) {
 	c.addFormer(o, m)
-	c.former.repeat(o, m)
+	c.repeatRemovals(o, m)
 	c.Notify(o, by, storepb.GroupEvent_REMOVED, m.GetMember())
 }
 

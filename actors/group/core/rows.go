@@ -23,6 +23,9 @@ const (
 	FormerRow mailbox.Kind = 'L' // last and first readable order 8+8, user: the GroupEvent of its leaving
 	NoticeRow mailbox.Kind = 'T' // order 8: the Entry of a post's removal
 	OwedRow   mailbox.Kind = 'W' // order 8: BytesValue, the key of the next FormerRow to tell of it
+
+	// Only in a channel; see channel/backlog.go.
+	BacklogRow mailbox.Kind = 'Y' // ChannelRow.changes and last order 8+8: a GroupMemberRow; joined is the next order
 )
 
 // row is a pointer to a generated message of type T.
