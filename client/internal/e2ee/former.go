@@ -9,10 +9,8 @@ import (
 // since the target, and sends each of them a control with the ids of the group and the target.
 
 const (
-	deletion = `{"delete":{}}`
-	// More copies of one deletion than this are not kept for repair, where they would displace messages.
-	repairableDeletions = 16
-	maxGroupID          = 64 // bytes
+	deletion   = `{"delete":{}}`
+	maxGroupID = 64 // bytes
 	// anyAuthor is no user id.
 	anyAuthor = "*"
 )
@@ -33,9 +31,9 @@ func (gs *groups) tellFormer(key string) {
 			return
 		}
 		members, payload := gs.members(r.Group), toJSON(control{Deleted: &r.groupMessage})
-		for i, user := range answer.Users {
+		for _, user := range answer.Users {
 			if since, member := members[user]; !member || since > r.SealedAt {
-				gs.sent.sendInternal(sentRecord{To: Conversation{User: user}, Theirs: true, OnlyIDs: true, Repair: i >= repairableDeletions, Payload: payload})
+				gs.sent.sendInternal(sentRecord{To: Conversation{User: user}, Theirs: true, OnlyIDs: true, Payload: payload})
 			}
 		}
 	})

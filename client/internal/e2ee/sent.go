@@ -15,6 +15,8 @@ const (
 	sentRetention = 14 * 24 * time.Hour
 	sentCount     = 2048
 	sentBytes     = 8 << 20
+	// The deletions for former members are counted apart, because one deletion may have a copy for a whole group.
+	formerCount = 8192
 )
 
 // sentRecord is a message that was encrypted, or an internal one that is in the outbox.
@@ -57,25 +59,31 @@ type sentRef struct {
 	expires time.Time
 	doubts  bool
 	due     time.Time // when a confirmation is overdue; zero if none is awaited
+	// former marks a deletion for a former member.
+	former bool
+}
+
+func (r sentRecord) ref(id string, size int) sentRef {
+	return sentRef{id: id, number: r.Number, size: size, expires: r.Expires, doubts: len(r.Doubts) > 0, former: r.OnlyIDs}
 }
 
 // sentLog keeps the messages that were sent, and queues the machine's own.
 type sentLog struct {
 	env *env
 
-	refs []sentRef // oldest first
-	size int
+	refs   []sentRef // oldest first
+	former int       // how many of refs are deletions for former members
+	size   int       // of the other refs
 }
 
 func (sl *sentLog) load() {
 	for _, key := range sl.env.store.keys(prefixSent) {
 		var r sentRecord
 		if sl.env.store.get(key, &r) && !r.Queued {
-			sl.refs = append(sl.refs, sentRef{strings.TrimPrefix(key, prefixSent), r.Number, len(sl.env.store.records[key]), r.Expires, len(r.Doubts) > 0, time.Time{}})
+			sl.add(r.ref(strings.TrimPrefix(key, prefixSent), len(sl.env.store.records[key])))
 			if r.Awaits {
 				sl.refs[len(sl.refs)-1].due = sl.env.now().Add(confirmTime)
 			}
-			sl.size += len(sl.env.store.records[key])
 		}
 	}
 	slices.SortFunc(sl.refs, func(a, b sentRef) int { return cmp.Compare(a.number, b.number) })
@@ -85,7 +93,7 @@ func (sl *sentLog) load() {
 func (sl *sentLog) save(id string, r sentRecord) {
 	_, known := sl.env.store.records[prefixSent+id]
 	if size := sl.env.store.put(prefixSent+id, r); !known && !r.Queued {
-		sl.keep(sentRef{id, r.Number, size, r.Expires, len(r.Doubts) > 0, time.Time{}})
+		sl.keep(r.ref(id, size))
 	} else if i := slices.IndexFunc(sl.refs, func(ref sentRef) bool { return ref.id == id }); i >= 0 {
 		if sl.refs[i].doubts = len(r.Doubts) > 0; r.Awaits && sl.refs[i].due.IsZero() {
 			sl.refs[i].due = sl.env.now().Add(confirmTime)
@@ -94,16 +102,30 @@ func (sl *sentLog) save(id string, r sentRecord) {
 }
 
 func (sl *sentLog) keep(ref sentRef) {
-	sl.refs, sl.size = append(sl.refs, ref), sl.size+ref.size
-	for len(sl.refs) > sentCount || sl.size > sentBytes {
-		sl.forget(sl.refs[0])
-		sl.refs = sl.refs[1:]
+	sl.add(ref)
+	for sl.former > formerCount || len(sl.refs)-sl.former > sentCount || sl.size > sentBytes {
+		i := slices.IndexFunc(sl.refs, func(old sentRef) bool { return old.former == (sl.former > formerCount) })
+		sl.forget(sl.refs[i])
+		sl.refs = slices.Delete(sl.refs, i, i+1)
+	}
+}
+
+func (sl *sentLog) add(ref sentRef) {
+	sl.refs = append(sl.refs, ref)
+	if ref.former {
+		sl.former++
+	} else {
+		sl.size += ref.size
 	}
 }
 
 func (sl *sentLog) forget(ref sentRef) {
 	sl.env.store.delete(prefixSent + ref.id)
-	sl.size -= ref.size
+	if ref.former {
+		sl.former--
+	} else {
+		sl.size -= ref.size
+	}
 }
 
 // empty removes the content of a deleted message and of its edits. Their records stay, so that a device
@@ -202,7 +224,7 @@ func (m *Machine) Settle(id string, accepted bool) {
 		m.env.store.delete(prefixSent + id)
 	case r.Queued:
 		r.Queued = false
-		m.sent.keep(sentRef{id, r.Number, m.env.store.put(prefixSent+id, r), r.Expires, false, time.Time{}})
+		m.sent.keep(r.ref(id, m.env.store.put(prefixSent+id, r)))
 	case len(r.Doubts) > 0:
 		r.Accepted, r.Awaits = true, true
 		m.sent.save(id, r)
