@@ -1,6 +1,7 @@
 package talk
 
 import (
+	"fmt"
 	"testing"
 	"time"
 )
@@ -69,6 +70,41 @@ func TestAnEarlyEditIsErased(t *testing.T) {
 		}
 		if kept := m.EarlyChanges(); !purges(last) || len(kept) > 0 && kept[0] == Event(edit) {
 			t.Errorf("%s: effects %v, kept %v", name, last, kept)
+		}
+	}
+}
+
+// Neither other changes, nor another user's deletions, nor a later timer may end an early deletion.
+func TestAnEarlyDeletionStays(t *testing.T) {
+	many := func(from, kind string, count int) (events []Event) {
+		for i := range count {
+			events = append(events, changeBy(from, kind, fmt.Sprint("other", i), 4+i, "x"))
+		}
+		return events
+	}
+	deletion, timer := changeBy("bob", KindDeletion, "b1", 3, ""), fromBob(2, 2, "")
+	timer.Body = TimerBody(60)
+	for name, tc := range map[string]struct {
+		later []Event
+		kept  int
+	}{
+		"reactions":           {many("bob", KindReaction, earlyChangesKept+1), earlyChangesKept + 1},
+		"own deletions":       {many("bob", KindDeletion, earlyChangesKept+1), earlyChangesKept + 2},
+		"another's deletions": {many("alice", KindDeletion, earlyDeletionsKept+1), earlyDeletionsKept},
+		"timer":               {[]Event{timer, Aged{at(3600)}}, 1},
+	} {
+		m := New("alice")
+		m.Step(deletion)
+		for _, e := range tc.later[:len(tc.later)-2] { // a step for each would be slow
+			m.early = append(m.early, e.(Arrived))
+		}
+		for _, e := range tc.later[len(tc.later)-2:] {
+			m.Step(e)
+		}
+		kept := len(m.EarlyChanges())
+		m.Step(Imported{Messages: []Arrived{fromBob(1, 1, "secret")}})
+		if shown := m.Conversation("bob").Lines[0].Body.Display(); shown != "[deleted]" || kept != tc.kept {
+			t.Errorf("%s: %q is shown, and %d changes were kept, want %d", name, shown, kept, tc.kept)
 		}
 	}
 }

@@ -176,7 +176,7 @@ func (m *Model) cleared(e Cleared) (out []Effect) {
 	c.remove(func(l *Line) bool { return l.Time <= e.UpTo })
 	c.Past.restart()
 	c.listed = Listed{}
-	m.takeEarly(func(change Arrived) bool { return change.Conversation == c.Peer && change.Time <= e.UpTo })
+	m.takeEarly(func(change *Arrived) bool { return change.Conversation == c.Peer && change.Time <= e.UpTo })
 	return append(append(out, m.saveDraft(m.Open)...), Purge{})
 }
 
