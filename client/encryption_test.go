@@ -292,8 +292,13 @@ func TestAMessageThatHasWaitedDoesNotGoToAnotherKey(t *testing.T) {
 	}
 
 	thief := openSecure(t, bob.cfg)
-	alice.reopen()
+	thief.check(thief.FlushKeys(thief.context()))
+	n.stop()
 	draft.SafetyNumber = refusal.SafetyNumber
+	_, err = alice.Queue(alice.context(), draft)
+	alice.check(err)
+	alice.reopen()
+	n.start()
 	_, err = alice.Send(alice.context(), draft)
 	if refusal, _ = errors.AsType[*client.Error](err); refusal == nil || refusal.Reason != client.ReasonResetWhileWaiting {
 		t.Fatalf("got %v, want %s", err, client.ReasonResetWhileWaiting)
