@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import type { Content, Message as Accepted, MessagePage, StoredEvent } from "../../src/index.js";
 import { recordPage } from "../../src/chats/rules/pages.js";
-import { byPosition } from "../../src/chats/rules/positions.js";
+import { byPosition, chatEnd } from "../../src/chats/rules/positions.js";
 import { record } from "../../src/chats/rules/record.js";
 import { type Records, newChat, type Chat, type Message } from "../../src/chats/rules/rows.js";
 
@@ -14,6 +14,9 @@ export class History implements Records {
   readonly messages = new Map<string, Message>();
   readonly released: string[] = [];
 
+  #listed() {
+    return [...this.messages.values()].filter(({ position }) => position < chatEnd);
+  }
   chat(id: string) {
     const chat = this.chats.get(id) ?? newChat(id);
     this.chats.set(id, chat);
@@ -27,9 +30,7 @@ export class History implements Records {
     return Promise.resolve();
   }
   since(chat: string, position: string) {
-    return Promise.resolve(
-      [...this.messages.values()].filter((message) => message.chat === chat && message.position >= position),
-    );
+    return Promise.resolve(this.#listed().filter((message) => message.chat === chat && message.position >= position));
   }
   async findLast(chat: string, test: (message: Message) => boolean) {
     return (await this.since(chat, "")).sort(byPosition).findLast(test);
@@ -67,7 +68,9 @@ export class History implements Records {
   }
   /** The ids in the order in which they are shown. */
   shown(): string[] {
-    return [...this.messages.values()].sort((a, b) => (a.position < b.position ? -1 : 1)).map((message) => message.id);
+    return this.#listed()
+      .sort((a, b) => (a.position < b.position ? -1 : 1))
+      .map((message) => message.id);
   }
 }
 

@@ -2,7 +2,7 @@
 import { isGroup } from "../../ids.js";
 import type { Message as Accepted } from "../../types.js";
 import { amend } from "./amend.js";
-import { keepEarlyChange, takeEarlyChanges } from "./early.js";
+import { keepEarlyChange, takeChangesOf } from "./early.js";
 import { isSuspect } from "./kinds.js";
 import { takeEarlyReport } from "./receipts.js";
 import { forgetTarget, noteSentChange } from "./reports.js";
@@ -36,14 +36,14 @@ async function recordWithoutTarget(records: Records, chat: Chat, change: Change)
   if (replyTo) return recordChange(records, chat, { ...change, replyTo, content: { type: "reaction", emoji: "" } });
   if (change.source !== "live") return;
   chat.missedChanges = (chat.missedChanges ?? 0) + 1;
-  keepEarlyChange(chat, change);
+  await keepEarlyChange(records, chat, change);
   // The deletion may have erased an early edit, and this tells `sqliteStore` to empty its log.
   if (change.content.type === "delete") await records.removeFile({ chat: chat.id, id: change.replyTo ?? "" });
 }
 
 /** Records the changes that have come before the import of the message with this id. */
 export async function recordEarlyChanges(records: Records, chat: Chat, id: string): Promise<void> {
-  for (const change of takeEarlyChanges(chat, ({ replyTo }) => replyTo === id)) {
+  for (const change of await takeChangesOf(records, chat, id)) {
     await recordChange(records, chat, { ...change, source: "live" });
   }
 }

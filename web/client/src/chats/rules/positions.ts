@@ -3,7 +3,7 @@ import { isGroup } from "../../ids.js";
 import type { Message as Accepted, Outgoing } from "../../types.js";
 import type { Message } from "./rows.js";
 
-/** These sort before and after every position and clock. */
+/** These sort before and after every clock and message. Only the rows of early deletions follow `chatEnd`. */
 export const chatStart = "";
 export const chatEnd = "~";
 /** This sorts after every clock, and before all that waits. */

@@ -67,6 +67,8 @@ export interface Message {
   removalRefused?: boolean;
   /** This device has refused an edit or a deletion in the author's name. */
   changeRefused?: boolean;
+  /** Only on a row that is no message, and keeps the deletions of one that this device lacks; see early.ts. */
+  earlyDeletions?: EarlyChange[];
 }
 
 /** A chat's row has one part for each set of rules. */
@@ -223,7 +225,7 @@ interface Deletions {
   uncleared?: string[];
   /** The latest reactions of a direct chat, oldest first. Without history, the server removes one by its id alone. */
   reacted?: { id: string; target: string; user: string }[];
-  /** Oldest first; see early.ts. */
+  /** Edits and reactions, oldest first; see early.ts. Release 0.8 has stored deletions here too. */
   earlyChanges?: EarlyChange[];
 }
 

@@ -1,7 +1,7 @@
 // The chats in memory. Transactions take turns. No write can fail, so none is rolled back.
 import { countLeading } from "../../sorted.js";
 import { copyOf } from "../copy.js";
-import { chatStart } from "../rules/positions.js";
+import { chatEnd, chatStart } from "../rules/positions.js";
 import type { Chat, Message } from "../rules/rows.js";
 import type { Storage, Tables } from "./storage.js";
 
@@ -73,12 +73,15 @@ function memoryTables(): Tables {
     chats: () => answer(copyOf([...chats.values()])),
     chat: (id) => answer(copyOf(chats.get(id))),
     message: (chat, id) => answer(of(chat).byId.get(id)),
-    since: (chat, position, limit) => answer(of(chat).sorted.slice(countBefore(chat, position)).slice(0, limit)),
+    since: (chat, position, limit) =>
+      answer(of(chat).sorted.slice(countBefore(chat, position), countUpTo(chat, chatEnd)).slice(0, limit)),
     count: (chat, from, to) => answer(countUpTo(chat, to) - countBefore(chat, from)),
     positionBefore: (chat, position, count) =>
       answer(of(chat).sorted[countUpTo(chat, position) - 1 - count]?.position ?? chatStart),
-    findLast: (chat, test, skip = 0) =>
-      answer(of(chat).sorted.findLast((m, i, all) => i < all.length - skip && test(m))),
+    findLast(chat, test, skip = 0) {
+      const end = countUpTo(chat, chatEnd) - skip;
+      return answer(of(chat).sorted.findLast((m, i) => i < end && test(m)));
+    },
     held: () => answer([...held]),
     expired: (time) => answer(expiring.slice(0, countExpired(time))),
     nextExpiry: () => answer(expiring[0]?.expiresAt),

@@ -1,7 +1,10 @@
 // What the model needs of a database.
 import type { Chat, Message } from "../rules/rows.js";
 
-/** One transaction. Its work may await nothing else, or IndexedDB commits it early. Messages come oldest first. */
+/**
+ * One transaction. Its work may await nothing else, or IndexedDB commits it early. Messages come oldest first.
+ * A row whose position follows `chatEnd` is found only by its id and its expiry.
+ */
 export interface Tables {
   chats(): Promise<Chat[]>;
   /** Returns a copy. */

@@ -250,7 +250,7 @@ class Copy {
   }
 
   async #clear(order: Order, chat: string): Promise<void> {
-    for (const { id, body } of await this.#messages(chat, await order.between(chatStart, chatEnd))) {
+    for (const { id, body } of await this.#messages(chat, await order.filter(() => true))) {
       this.#records.set(keyOf("message", chat, id), undefined);
       if (isFile(body)) this.#deleteFile(chat, id);
     }
