@@ -30,7 +30,7 @@ info:
     - After 503 with reason `outcome_unknown`, the request may or may not have taken effect.
       A message is always safe to resend with its id; for other calls, check before repeating.
     - By default a device may make 64 requests a second, with a burst of 512. A request that
-      changes a profile, a block, a group or its own keys, or gets a token, counts as 8. A group's members,
+      changes a profile, a block, a group or its own keys, unlinks, or gets a token, counts as 8. A group's members,
       messages or receipts count as 4. Every 4 members of a new group, and every 4 listed
       groups, add 1. A refusal may take 250 ms.
       Registration and calls that take a password are also limited per address (or
@@ -445,8 +445,8 @@ paths:
       operationId: unlinkDevice
       summary: Unlink one of your devices
       description: >-
-        Returns once the device's tokens and sessions have ended. A device logs out by unlinking itself. After
-        `outcome_unknown`, repeat the call: 404, or 401 for your own device, means that it is unlinked.
+        Returns once the device's tokens and sessions have ended, and your groups know. A device logs out by unlinking itself. After
+        `outcome_unknown`, repeat the call: 404, or 401 for your own device, means unlinked.
       responses:
         "204": { description: Unlinked. }
         "400": { $ref: "#/components/responses/InvalidArgument" }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
 // Kind is one sort of actor, such as a user.
@@ -29,6 +30,9 @@ type Kind struct {
 	BeginEra func(ctx Context, id string) (Output, error)
 	// Deletion lets the operator delete an actor that is quarantined. Optional.
 	Deletion Deletion
+	// Parked returns an effect, or nil, for a step that the host has stored for a quarantined actor. The
+	// actor will take the step before any request. Optional.
+	Parked func(id string, step *storepb.Step) Effect
 }
 
 // Kinds is the table of the kinds that a node hosts.

@@ -44,7 +44,7 @@ func Kinds(set Settings) actor.Kinds {
 		return branch.Load(id, set.ShardOf, rows)
 	}
 	return actor.Kinds{
-		{Name: "group", Prefix: ident.GroupPrefix, Resumes: true, Load: groups, BeginEra: beginEraAlone, Deletion: forcedDeletion{&set}},
+		{Name: "group", Prefix: ident.GroupPrefix, Resumes: true, Load: groups, BeginEra: beginEraAlone, Deletion: forcedDeletion{&set}, Parked: set.parked},
 		{Name: "branch", Prefix: branch.Prefix, Resumes: true, Load: branches},
 		{Name: "group key", Prefix: ident.GroupKeyPrefix, Load: loadKey},
 	}

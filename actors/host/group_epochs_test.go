@@ -31,8 +31,30 @@ func (p *phone) own(ask *nodepb.Ask) (string, *nodepb.Ask) {
 	return ask.GetAsker(), ask
 }
 
-func (p *phone) unlink(other *phone) {
-	p.chat.must(p.chat.ask(p.own(&nodepb.Ask{Body: &nodepb.Ask_UnlinkDevice{UnlinkDevice: &nodepb.UnlinkDevice{Device: other.origin.GetDevice()}}})))
+func (p *phone) unlink(other *phone) { p.chat.must(p.chat.ask(p.own(unlinking(other)))) }
+
+func unlinking(p *phone) *nodepb.Ask {
+	return &nodepb.Ask{Body: &nodepb.Ask_UnlinkDevice{UnlinkDevice: &nodepb.UnlinkDevice{Device: p.origin.GetDevice()}}}
+}
+
+// isLockedOut reports whether the user's actor refuses the phone's token.
+func (p *phone) isLockedOut() bool {
+	answer := p.chat.ask(p.own(&nodepb.Ask{Body: &nodepb.Ask_GetDevices{GetDevices: &nodepb.GetDevices{}}}))
+	return answer.GetFault().GetReason() == fault.ReasonDeviceUnlinked
+}
+
+// askPatiently returns the answer that a request has when its gateway stops waiting, or nil.
+func (c *chat) askPatiently(to string, ask *nodepb.Ask) *nodepb.Answer {
+	id := c.start(to, ask)
+	c.after(limits.AnswerTimeout)
+	return c.answers[id]
+}
+
+// sendAt sends a message of ann1 that is encrypted for an epoch, and returns the reason of its refusal.
+func (c *chat) sendAt(epoch uint64) string {
+	ask := (&phone{chat: c, origin: &nodepb.Origin{User: "ann1", Device: 1}}).message("secret", 0)
+	ask.GetSend().Epoch = epoch
+	return c.ask(team, ask).GetFault().GetReason()
 }
 
 func certify(certificate string) *nodepb.Ask {
@@ -93,6 +115,7 @@ func TestWhatRaisesTheEpoch(t *testing.T) {
 		{"refill", ask(refill), false},
 		{"link", link, true},
 		{"unlink", func() { bob.unlink(tablet) }, true},
+		{"repeated unlink", func() { c.ask(bob.own(unlinking(tablet))) }, false},
 		{"link", link, true},
 		{"operator's unlink", func() {
 			ask(&nodepb.Ask{Body: &nodepb.Ask_ManageUser{ManageUser: &nodepb.ManageUser{Body: &nodepb.ManageUser_Unlink{Unlink: tablet.origin.GetDevice()}}}})()
@@ -119,7 +142,7 @@ func TestWhatRaisesTheEpoch(t *testing.T) {
 	}
 }
 
-// The answer to a change of keys waits for the group, but not for ever. The change arrives in any case.
+// A device must work while one group is unavailable, so an upload of keys waits only briefly. The change arrives in any case.
 func TestChangeOfKeysWaitsForGroups(t *testing.T) {
 	c, bob := newEncryptedTeam(t)
 	before := c.view().GetEpoch()
@@ -135,6 +158,138 @@ func TestChangeOfKeysWaitsForGroups(t *testing.T) {
 	c.crash(2)
 	if c.after(5 * time.Second); c.view().GetEpoch() <= before {
 		t.Errorf("the epoch is still %d", before)
+	}
+}
+
+// While a group is unavailable, an unlinking locks the device out at once. But neither the call nor its
+// repeat, even to a new leader, says that all is done before the group refuses its old epoch.
+func TestUnlinkingSucceedsOnlyOnceGroupsKnow(t *testing.T) {
+	byOperator := func(lost *phone) *nodepb.Ask {
+		m := &nodepb.ManageUser{Body: &nodepb.ManageUser_Unlink{Unlink: lost.origin.GetDevice()}}
+		return &nodepb.Ask{Body: &nodepb.Ask_ManageUser{ManageUser: m}}
+	}
+	logoutOthers := func(*phone) *nodepb.Ask {
+		return &nodepb.Ask{Body: &nodepb.Ask_SetPassword{SetPassword: &nodepb.SetPassword{LogoutOthers: true}}}
+	}
+	for name, way := range map[string]struct {
+		request func(lost *phone) *nodepb.Ask
+		atLast  fault.Code
+	}{
+		"unlink": {unlinking, fault.NotFound}, "operator's unlink": {byOperator, fault.NotFound}, "logoutOthers": {logoutOthers, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c, bob := newEncryptedTeam(t)
+			lost := c.link("bob2")
+			old := c.view().GetEpoch()
+			c.shards[1].Follow()
+
+			first := c.start(bob.own(way.request(lost)))
+			if !lost.isLockedOut() {
+				t.Error("the device still works")
+			}
+			if c.after(limits.AnswerTimeout); c.answers[first].GetFault().GetReason() != fault.ReasonOutcomeUnknown {
+				t.Errorf("the call: %v", c.answers[first])
+			}
+			c.crash(2)
+			if a := c.askPatiently(bob.own(way.request(lost))); a.GetFault().GetReason() != fault.ReasonOutcomeUnknown {
+				t.Errorf("its repeat: %v", a)
+			}
+
+			last := c.start(bob.own(way.request(lost)))
+			c.settle()
+			c.crash(1)
+			for range 100 {
+				if c.answers[last] == nil {
+					c.after(50 * time.Millisecond)
+				}
+			}
+			if a := c.answers[last]; a == nil || a.GetFault().GetCode() != string(way.atLast) {
+				t.Errorf("the repeat while the group returns: %v", a)
+			}
+			if reason := c.sendAt(old); reason != fault.ReasonMembersChanged {
+				t.Errorf("a send for the old devices is refused with %q", reason)
+			}
+		})
+	}
+}
+
+func TestDeletionSucceedsOnlyOnceGroupsKnow(t *testing.T) {
+	c, bob := newEncryptedTeam(t)
+	c.shards[1].Follow()
+	if a := c.askPatiently("bob2", operatorsDeletion()); a.GetFault().GetReason() != fault.ReasonOutcomeUnknown || !bob.isLockedOut() {
+		t.Errorf("the answer is %v", a)
+	}
+}
+
+// A login succeeds without a late group, also if it replaces a device, and while an unlinking waits for longer.
+func TestUnavailableGroupBlocksNoLogin(t *testing.T) {
+	c, bob := newEncryptedTeam(t)
+	var last *phone
+	for range limits.Devices - 1 {
+		last = c.link("bob2")
+	}
+	c.shards[1].Follow()
+
+	c.start(bob.own(unlinking(last)))
+	login := c.start("bob2", &nodepb.Ask{Body: &nodepb.Ask_LinkDevice{LinkDevice: &nodepb.LinkDevice{}}})
+	replacing := c.start("bob2", &nodepb.Ask{Body: &nodepb.Ask_LinkDevice{LinkDevice: &nodepb.LinkDevice{ReplaceOldest: true}}})
+	if c.after(limits.EpochWait + time.Second); c.answers[login].GetLinked() == nil || c.answers[replacing].GetLinked() == nil {
+		t.Errorf("the answers are %v and %v", c.answers[login], c.answers[replacing])
+	}
+}
+
+// A quarantine can last for hours. The group takes its parked change before any send, so no call waits for it.
+func TestQuarantinedGroupHoldsUpNoUnlinking(t *testing.T) {
+	c, bob := newEncryptedTeam(t)
+	lost := c.link("bob2")
+	old := c.view().GetEpoch()
+	repair := c.damage(1, team, 'G', nil, garbage)
+	if reason := c.sendAt(old); reason != fault.ReasonQuarantined {
+		t.Fatalf("a send during the quarantine is refused with %q", reason)
+	}
+
+	bob.unlink(lost)
+	if a := c.ask(bob.own(unlinking(lost))); a.GetFault().GetCode() != string(fault.NotFound) {
+		t.Errorf("the repeat: %v", a)
+	}
+
+	repair()
+	reason := c.sendAt(old)
+	for tries := 0; reason == fault.ReasonQuarantined && tries < 100; tries++ {
+		c.after(50 * time.Millisecond)
+		reason = c.sendAt(old)
+	}
+	if reason != fault.ReasonMembersChanged {
+		t.Errorf("a send for the old devices is refused with %q", reason)
+	}
+}
+
+// A group can become unavailable after it has added a user, and before the user has heard of that.
+func TestUnlinkingReachesAGroupWhoseReservationHasLapsed(t *testing.T) {
+	c := newChat(t, 100)
+	c.team("ann1")
+	c.must(c.update("ann1", &nodepb.UpdateGroup{Encrypted: proto.Bool(true)}))
+	bob, lost := c.register("bob2"), c.link("bob2")
+	account := c.reserve("ann1", "bob2").GetReserved().GetAccount()
+	c.shards[2].Follow()
+	c.must(c.call("ann1", &nodepb.GroupRequest{Body: &nodepb.GroupRequest_SetMember{SetMember: &nodepb.SetMember{User: "bob2", Account: account}}}))
+	old := c.view().GetEpoch()
+	c.shards[1].Follow()
+	c.crash(2)
+	c.jump(limits.GroupReservation)
+
+	list := c.must(c.ask(bob.own(&nodepb.Ask{Body: &nodepb.Ask_ListGroups{ListGroups: &nodepb.ListGroups{Limit: 10}}})))
+	if groups := list.GetGroupIds().GetGroups(); len(groups) > 0 {
+		t.Errorf("the list has %v", groups)
+	}
+	if a := c.askPatiently(bob.own(unlinking(lost))); a.GetFault().GetReason() != fault.ReasonOutcomeUnknown {
+		t.Errorf("the call: %v", a)
+	}
+
+	c.crash(1)
+	c.after(5 * time.Second)
+	if reason := c.sendAt(old); reason != fault.ReasonMembersChanged {
+		t.Errorf("a send for the old devices is refused with %q", reason)
 	}
 }
 

@@ -17,9 +17,11 @@ type answers struct {
 // the sessions have confirmed the new list of devices, or have closed, and for the user's groups.
 type pendingAnswer struct {
 	request uint64
-	device  uint32       // the new device, if the request links one
-	linked  uint64       // and when
-	keys    *nodepb.Keys // the answer, if the request uploads keys
+	device  uint32        // the new device, if the request links one
+	linked  uint64        // and when
+	keys    *nodepb.Keys  // the answer, if the request uploads keys
+	refusal *nodepb.Fault // the answer, if the device to unlink is gone already
+	unlinks bool          // the request fails if a group is late
 	epoch   uint64
 	waiting map[uint64]struct{} // sessions
 	told    groupWait
@@ -53,17 +55,19 @@ func (as *answers) finish(l pendingAnswer) bool {
 		a.Body = &nodepb.Answer_Linked{Linked: &nodepb.Linked{Device: l.device, Time: l.linked}}
 	} else if l.keys != nil {
 		a.Body = &nodepb.Answer_Keys{Keys: l.keys}
+	} else if l.refusal != nil {
+		a.Body = &nodepb.Answer_Fault{Fault: l.refusal}
 	}
 	as.u.effect(actor.ToConn{Msg: a})
 	return true
 }
 
-// onceEnded answers a request that unlinks devices once their sessions have closed,
+// onceEnded answers a request that shuts devices out once their sessions have closed,
 // so that none of their sends is accepted after the answer. A session on an unreachable
 // node closes when that node returns or is given up. The request may time out before then,
 // with an unknown outcome.
 func (as *answers) onceEnded(ask *nodepb.Ask, sessions []actor.Attachment) {
-	l := pendingAnswer{request: ask.GetRequest(), waiting: map[uint64]struct{}{}}
+	l := pendingAnswer{request: ask.GetRequest(), unlinks: ask.Unlinks(), waiting: map[uint64]struct{}{}}
 	for _, a := range sessions {
 		l.waiting[a.Session] = struct{}{}
 	}
@@ -72,7 +76,7 @@ func (as *answers) onceEnded(ask *nodepb.Ask, sessions []actor.Attachment) {
 
 // await sends an answer now, or keeps it until its sessions and the user's groups have responded.
 func (as *answers) await(l pendingAnswer) {
-	l.told = as.tellGroups(l.request)
+	l.told = as.waitForGroups(l)
 	if !as.finish(l) {
 		as.pending = append(as.pending, l)
 	}

@@ -108,6 +108,19 @@ func TestWrongPasswordIsNoReasonToLogOut(t *testing.T) {
 	}
 }
 
+// A call with logoutOthers can fail after it has changed the password. Its repeat must not be told that the password is wrong.
+func TestLogoutOthersCanBeRepeated(t *testing.T) {
+	for body, want := range map[string]int{
+		`{"old":"former horse","new":"correct horse","logoutOthers":true}`:  204,
+		`{"old":"former horse","new":"battery staple","logoutOthers":true}`: 403,
+		`{"old":"former horse","new":"correct horse"}`:                      403,
+	} {
+		if out := newWorld(t, nil).do("PUT", "/v1/users/alice/password", body); out.Code != want {
+			t.Errorf("%s: %d %s", body, out.Code, out.Body)
+		}
+	}
+}
+
 type invites map[string]string // code: user it was redeemed for
 
 func (i invites) Redeem(ctx context.Context, code, user string) error {

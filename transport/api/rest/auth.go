@@ -16,8 +16,8 @@ import (
 func Authenticated(h Handler) Handler { return AuthenticatedAt(1, h) }
 
 // ChangeWeight is the cost, in the device's rate limit, of changing a profile, a block or a
-// group, or of getting a token. These are rare, and each is written or signed. Linking,
-// unlinking and password changes are limited by the password check or by the number of devices.
+// group, of unlinking a device, or of getting a token. These are rare, and each is written or signed.
+// Linking and password changes are limited by the password check.
 const ChangeWeight = 8
 
 // PageWeight is the cost, in the device's rate limit, of a long list or a page of a log.

@@ -144,15 +144,18 @@ func (m *Ask) NeedsAllSessions() bool { return m.ShutsOut() || m.GetLinkDevice()
 
 // ShutsOut reports whether the request may unlink a device or ban its user.
 func (m *Ask) ShutsOut() bool {
+	return m.Unlinks() || m.GetLinkDevice().GetReplaceOldest() || m.GetManageUser().GetBanned()
+}
+
+// Unlinks reports whether the request's purpose is to unlink devices, which a login's never is.
+func (m *Ask) Unlinks() bool {
 	switch b := m.GetBody().(type) {
 	case *Ask_UnlinkDevice, *Ask_DeleteAccount:
 		return true
 	case *Ask_SetPassword:
 		return b.SetPassword.GetLogoutOthers()
-	case *Ask_LinkDevice:
-		return b.LinkDevice.GetReplaceOldest()
 	case *Ask_ManageUser:
-		return b.ManageUser.GetBanned() || b.ManageUser.GetDelete() || b.ManageUser.GetUnlink() != 0
+		return b.ManageUser.GetDelete() || b.ManageUser.GetUnlink() != 0
 	}
 	return false
 }

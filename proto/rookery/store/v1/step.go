@@ -46,7 +46,13 @@ func NewDeviceChange(group string, member StatusNote, request uint64) *Step {
 	return change.step(group)
 }
 
-// NewDeviceChangeConfirmation tells a user that a group's new epoch is durable.
+// NewDeviceChangeBarrier asks a group for a confirmation, which covers the user's earlier changes because the
+// outbox keeps their order. The step names no account, so it raises no epoch.
+func NewDeviceChangeBarrier(group, user string, request uint64) *Step {
+	return NewDeviceChange(group, StatusNote{From: user}, request)
+}
+
+// NewDeviceChangeConfirmation tells a user that a group will accept no further send with its old epoch.
 func NewDeviceChangeConfirmation(user, group string, request uint64) *Step {
 	confirmation := &DevicesChanged{Request: request, ConfirmedBy: group}
 	return confirmation.step(user)
