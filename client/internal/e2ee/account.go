@@ -51,12 +51,13 @@ type accountRecord struct {
 
 // setupState is the progress of this run towards published keys and an account key.
 type setupState struct {
-	publishing, unlinking bool
-	publishedAt           uint64 // the tick at which the directory last took the keys
-	problem               string // why the directory lacks this device's keys
-	republished           bool   // since the last Refresh
-	vault                 vaultState
-	askedForKey           time.Time
+	publishing  bool
+	unlinking   []uint32 // the devices for which a request is under way
+	publishedAt uint64   // the tick at which the directory last took the keys
+	problem     string   // why the directory lacks this device's keys
+	republished bool     // since the last Refresh
+	vault       vaultState
+	askedForKey time.Time
 }
 
 // vaultState is what a device without an account key knows about its user's vault.
@@ -184,18 +185,28 @@ func (ac *ownAccount) maintain() {
 
 	// A reset publishes the new key first. Otherwise a device that waits for approval could find no
 	// signed device for a moment, and make a second account key.
-	publishingOver := ac.Published || ac.setup.problem != ""
-	if len(ac.Unlink) > 0 && publishingOver && !ac.setup.unlinking {
-		ac.setup.unlinking = true
-		device := ac.Unlink[0]
-		ac.env.call("DELETE", fmt.Sprintf("/v1/devices/%d", device), nil, nil, func(*failure) {
-			ac.setup.unlinking = false
-			ac.Unlink = slices.DeleteFunc(ac.Unlink, func(d uint32) bool { return d == device })
-			ac.directory.invalidate(ac.env.self.User)
-			ac.announceIfDue()
-			ac.save()
-		})
+	if publishingOver := ac.Published || ac.setup.problem != ""; !publishingOver {
+		return
 	}
+
+	// No device waits for another's unlinking, whose answer is late while one of the user's groups is unavailable.
+	for _, device := range ac.Unlink {
+		if !slices.Contains(ac.setup.unlinking, device) {
+			ac.unlink(device)
+		}
+	}
+}
+
+func (ac *ownAccount) unlink(device uint32) {
+	ac.setup.unlinking = append(ac.setup.unlinking, device)
+	ac.env.call("DELETE", fmt.Sprintf("/v1/devices/%d", device), nil, nil, func(*failure) {
+		isDevice := func(d uint32) bool { return d == device }
+		ac.setup.unlinking = slices.DeleteFunc(ac.setup.unlinking, isDevice)
+		ac.Unlink = slices.DeleteFunc(ac.Unlink, isDevice)
+		ac.directory.invalidate(ac.env.self.User)
+		ac.announceIfDue()
+		ac.save()
+	})
 }
 
 // makeAccountKey makes the key, unless the user can get the earlier one back from a vault.
