@@ -1,6 +1,7 @@
 package e2ee
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 )
@@ -28,6 +29,13 @@ type rosterRecord struct {
 	Users readers
 	// Complete means that it began with all members, so that any other has been added since.
 	Complete bool
+	// Claims has, for a user in Users, the first member who has announced that user while unannounced itself.
+	Claims map[string]string `json:",omitempty"`
+}
+
+func (r rosterRecord) names(user string) bool {
+	_, named := r.Users[user]
+	return named
 }
 
 // add stores the users that are new, and returns them.
@@ -51,7 +59,7 @@ type rosters struct {
 }
 
 func (ro *rosters) record(group string) rosterRecord {
-	r := rosterRecord{Users: readers{}}
+	r := rosterRecord{Users: readers{}, Claims: map[string]string{}}
 	ro.env.store.get(prefixRoster+group, &r)
 	return r
 }
@@ -93,6 +101,7 @@ func (ro *rosters) forgetMembers(group string, users []string) {
 	for _, user := range users {
 		delete(r.Users, user)
 	}
+	maps.DeleteFunc(r.Claims, func(user, by string) bool { return !r.names(user) || !r.names(by) })
 	ro.env.store.put(prefixRoster+group, r)
 }
 
@@ -136,12 +145,43 @@ func (ro *rosters) announce(group string, c control) {
 // announced takes a member's word that it has added the users.
 func (ro *rosters) announced(group, by string, users []string) {
 	r := ro.record(group)
-	if len(r.Users)+len(users) > maxMembers || !r.mayAnnounce(by, ro.env.self.User) {
+	if len(r.Users)+len(users) > maxMembers {
 		return
 	}
 	users = slices.DeleteFunc(slices.Clone(users), func(user string) bool { return !r.mayBeAnnounced(user, by) })
-	ro.reportReaders(Conversation{Group: group}, r.Users, users, Announced, by)
+	switch {
+	case r.mayAnnounce(by, ro.env.self.User):
+		ro.confirm(group, r, by, users)
+	case r.names(by):
+		for _, user := range users {
+			r.Claims[user] = cmp.Or(r.Claims[user], by)
+		}
+	default:
+		return
+	}
 	ro.env.store.put(prefixRoster+group, r)
+}
+
+// confirm reports users as announced, and then the users whom each of them has claimed to have added.
+func (ro *rosters) confirm(group string, r rosterRecord, by string, users []string) {
+	ro.reportReaders(Conversation{Group: group}, r.Users, users, Announced, by)
+	for _, user := range users {
+		if claimed := r.takeClaims(user); claimed != nil {
+			ro.confirm(group, r, user, claimed)
+		}
+	}
+}
+
+// takeClaims deletes a member's claims, and returns their users in order.
+func (r rosterRecord) takeClaims(by string) (users []string) {
+	for user, claimant := range r.Claims {
+		if claimant == by {
+			users = append(users, user)
+			delete(r.Claims, user)
+		}
+	}
+	slices.Sort(users)
+	return users
 }
 
 // audience returns the contacts that status posts are encrypted for. The store of an earlier release

@@ -95,6 +95,51 @@ func TestEveryMemberIsReportedBeforeItGetsAKey(t *testing.T) {
 	anna.expectReaders("unannounced [carol]")
 }
 
+// newStrangers returns a group of Anna and Ben, to which the server has added Eve and Mia. Anna has been warned of both.
+func newStrangers(t *testing.T) (anna, ben, eve, mia *device) {
+	w := newWorld(t)
+	anna, ben, eve, mia = w.link("anna"), w.link("ben"), w.link("eve"), w.link("mia")
+	w.setMembers("g_1", "anna", "ben")
+	anna.send("g_1", "hello")
+	w.setMembers("g_1", "anna", "ben", "eve", "mia")
+	anna.send("g_1", "who is that?")
+	anna.expectReaders("unannounced [eve mia]")
+	return anna, ben, eve, mia
+}
+
+func (d *device) claimToHaveAdded(user string) {
+	d.GroupChanged("g_1", MemberChange{Added: []string{user}})
+	d.w.run()
+}
+
+func TestStrangersCannotAnnounceEachOther(t *testing.T) {
+	anna, _, eve, mia := newStrangers(t)
+	eve.claimToHaveAdded("mia")
+	mia.claimToHaveAdded("eve")
+	anna.expectReaders()
+}
+
+// A member who has joined by a link can add another before the link's author is online to announce it.
+func TestAnAnnouncementCountsOnceItsAuthorIsAnnounced(t *testing.T) {
+	anna, ben, eve, mia := newStrangers(t)
+	eve.claimToHaveAdded("mia")
+	mia.claimToHaveAdded("eve")
+	anna.restart()
+	ben.claimToHaveAdded("eve")
+	anna.expectReaders("announced [eve] ben", "announced [mia] eve")
+}
+
+func TestAWaitingAnnouncementEndsWithEitherMembership(t *testing.T) {
+	for _, stays := range []string{"eve", "mia"} {
+		anna, ben, eve, _ := newStrangers(t)
+		eve.claimToHaveAdded("mia")
+		anna.w.setMembers("g_1", "anna", "ben", stays)
+		anna.w.setMembers("g_1", "anna", "ben", "eve", "mia")
+		ben.claimToHaveAdded("eve")
+		anna.expectReaders("announced [eve] ben")
+	}
+}
+
 func TestAContactThatOnlyATokenAddedIsReported(t *testing.T) {
 	w := newWorld(t)
 	phone := w.link("anna")
@@ -183,6 +228,30 @@ func TestAResetIsAnnouncedInGroupsThatTheNewDeviceHasNotSeen(t *testing.T) {
 	w.run()
 	if !slices.ContainsFunc(anna.mailbox, func(in Incoming) bool { return in.Conversation.Group == "g_1" }) {
 		t.Error("the group has not heard of the reset")
+	}
+}
+
+// An unlinking has no final answer while one of the user's groups is unavailable. The other devices must be locked out meanwhile.
+func TestAResetUnlinksAllDevicesAtOnce(t *testing.T) {
+	w := newWorld(t)
+	phone := w.link("anna")
+	w.approved(phone)
+	w.approved(phone)
+	phone.Reset()
+
+	var unanswered []string
+	for range 10 {
+		for _, c := range phone.Flush().Calls {
+			if c.Method == "DELETE" {
+				unanswered = append(unanswered, c.Path)
+				continue
+			}
+			status, answer := w.serve(phone, c)
+			phone.Answer(c.ID, status, toJSON(answer))
+		}
+	}
+	if want := []string{"/v1/devices/2", "/v1/devices/3"}; !slices.Equal(unanswered, want) {
+		t.Errorf("the requests are %q, want %q", unanswered, want)
 	}
 }
 

@@ -64,3 +64,16 @@ func TestReleasedWaitingEntryOpens(t *testing.T) {
 	w.run()
 	bob.expect("unverified " + deletion)
 }
+
+// The fixture has Anna's roster of g_1, in which Eve is unannounced and has announced Mia.
+func TestReleasedWaitingAnnouncementOpens(t *testing.T) {
+	roster, err := os.ReadFile("testdata/roster.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	anna, ben, _, _ := newStrangers(t)
+	anna.records["roster/g_1"] = roster
+	anna.restart()
+	ben.claimToHaveAdded("eve")
+	anna.expectReaders("announced [eve] ben", "announced [mia] eve")
+}

@@ -11,6 +11,8 @@ import (
 //
 //   - A later reader is unannounced until another member, or for a contact this user, names it inside the
 //     encryption (isUnannounced, mayAnnounce, mayBeAnnounced, accepts). The server can add anyone.
+//   - An unannounced member's announcement counts only once that member is announced (mayAnnounce). The server
+//     can add several members.
 //   - A member who proves that it has the secret of this user's invitation is announced (provesInvitation).
 //     The server knows the code, but not the secret; the proof names the member and its account key, so it
 //     cannot be copied.
@@ -39,13 +41,10 @@ func (ro *rosters) isUnannounced(group, user string) bool {
 
 // mayAnnounce reports whether a user's word counts that it has added members.
 func (r rosterRecord) mayAnnounce(by, self string) bool {
-	switch {
-	case by == self:
-		return true
-	case !r.Complete:
+	if !r.Complete {
 		return true // the roster cannot tell who is a member
 	}
-	return r.Users[by] != "" // the application has been shown this member
+	return r.Users.accepts(by, self) // or two members whom the server has added could announce each other
 }
 
 // mayBeAnnounced reports whether a member can announce a user.
@@ -53,8 +52,7 @@ func (r rosterRecord) mayBeAnnounced(user, by string) bool {
 	if user == by {
 		return false // or a member whom the server has added could end its own warning
 	}
-	_, named := r.Users[user]
-	return named // by the server, or a member could show any text as a name
+	return r.names(user) // by the server, or a member could show any text as a name
 }
 
 // provesInvitation reports whether a member with this account key has the secret of an invitation that
@@ -67,7 +65,7 @@ func (ro *rosters) provesInvitation(group, user string, accountKey []byte, p inv
 	return hmac.Equal(p.MAC, inviteMAC(inviteSecret(seed, group, p.Code), user, accountKey))
 }
 
-// accepts reports whether a reader of status posts needs no warning.
+// accepts reports whether a reader needs no warning.
 func (r readers) accepts(user, self string) bool {
 	return user == self || r[user] == Listed || r[user] == Announced
 }

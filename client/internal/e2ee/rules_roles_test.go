@@ -35,10 +35,11 @@ func TestRuleIsUnannounced(t *testing.T) {
 }
 
 func TestRuleMayAnnounce(t *testing.T) {
-	r := rosterRecord{Users: readers{"alice": Listed, "carol": "", "dave": Unannounced}, Complete: true}
+	r := rosterRecord{Users: readers{"alice": Listed, "carol": "", "dave": Unannounced, "erin": Announced}, Complete: true}
 	results[bool]{
 		{"a member", r.mayAnnounce("alice", "bob"), true},
-		{"a member who has been reported as unannounced", r.mayAnnounce("dave", "bob"), true},
+		{"an announced member", r.mayAnnounce("erin", "bob"), true},
+		{"an unannounced member", r.mayAnnounce("dave", "bob"), false},
 		{"a member who has not been reported", r.mayAnnounce("carol", "bob"), false},
 		{"this user", r.mayAnnounce("bob", "bob"), true},
 		{"anyone before the first list", rosterRecord{}.mayAnnounce("carol", "bob"), true},
