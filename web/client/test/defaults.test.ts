@@ -208,6 +208,21 @@ test("a logout refuses while something is unsent, also in chats that are not ope
   assert.deepEqual(await store.list(""), []);
 });
 
+test("a logout succeeds once the server has unlinked the device, even if a group has not confirmed that", async (t) => {
+  const store = memoryStore();
+  const una = await signUp(t, "una", { store });
+  await until("the session", () => una.state.status === "online");
+  const { fetch } = globalThis;
+  t.mock.method(globalThis, "fetch", async (url: string, init: RequestInit) => {
+    const response = await fetch(url, init);
+    if (init.method !== "DELETE") return response;
+    await until("the end of the session", () => una.state.status === "closed");
+    return Response.json({ code: "unavailable", reason: "outcome_unknown" }, { status: 503 });
+  });
+  await una.logout();
+  assert.deepEqual(await store.list(""), []);
+});
+
 test("a message that has failed stops a logout for a day, unless it is deleted", async (t) => {
   const oda = await signUp(t, "oda", { store: fileStore(join(root, "oda")) });
   const timeline = (await openChats(oda)).timeline("nobody");
