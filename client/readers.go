@@ -39,7 +39,7 @@ const (
 	// ReadersAnnounced were named inside the encryption by the member who added or invited them. This corrects
 	// an earlier ReadersUnannounced.
 	ReadersAnnounced = ReaderSource(e2ee.Announced)
-	// ReadersUnannounced were added by the server, a token, an older client, or a link that nobody has confirmed. Warn of them.
+	// ReadersUnannounced were added by the server, a token, an older client, an unconfirmed link or an unannounced member. Warn of them.
 	ReadersUnannounced = ReaderSource(e2ee.Unannounced)
 )
 

@@ -17,7 +17,7 @@ const (
 	Listed Source = "listed"
 	// Announced readers were named inside the encryption, by the device that added or invited them.
 	Announced Source = "announced"
-	// Unannounced readers were added by the server, a token or an older client, or by a link that nobody has confirmed.
+	// Unannounced readers were added by the server, a token, an older client or an unannounced member, or by a link that nobody has confirmed.
 	Unannounced Source = "unannounced"
 )
 

@@ -273,7 +273,7 @@ export interface ReadersEvent {
   /**
    * - `listed`: they were in the server's list when this device first asked.
    * - `announced`: the member `by` has said inside the encryption that it added them. This corrects an earlier `unannounced`.
-   * - `unannounced`: they were added by the server, a link, a token or an older client.
+   * - `unannounced`: they were added by the server, a link, a token, an older client or an unannounced member.
    */
   source: "listed" | "announced" | "unannounced";
   by?: string;
