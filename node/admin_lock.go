@@ -17,7 +17,8 @@ func (s *servers) openAdmin(api http.Handler) error {
 		}
 		api = admin.RequireToken(api, token)
 	}
-	handler, err := admin.WithPage(api)
+	s.adminAPI.Handler = api
+	handler, err := admin.WithPage(&s.adminAPI)
 	if err != nil {
 		return err
 	}
@@ -35,18 +36,11 @@ func (s *servers) openAdmin(api http.Handler) error {
 	return nil
 }
 
-// refuseOtherUsers protects an admin address without a token, once the node listens on it.
-func (s *servers) refuseOtherUsers() {
-	if s.cfg.AdminLock.TokenFile != "" {
-		return
+// refuseOtherUsers protects an admin API without a token, once the node listens on its address.
+func (s *servers) refuseOtherUsers(data string) {
+	if s.cfg.AdminLock.TokenFile == "" {
+		s.adminAPI.Handler = admin.RefuseOtherUsers(s.adminAPI.Handler, s.adminListener.Addr(), data, s.cfg.Log.With("part", "admin"))
 	}
-	guarded, err := admin.RefuseOtherUsers(s.admin.Handler, s.adminListener.Addr())
-	if err != nil {
-		s.cfg.Log.Warn("this system does not tell who connects to the admin address, so all users of this machine may use it; "+
-			"if there are others, set admin-token-file, or make admin a Unix socket", "err", err)
-		return
-	}
-	s.admin.Handler = guarded
 }
 
 func (s *servers) serveAdmin() error {

@@ -43,7 +43,7 @@ func (c *call) dial() {
 	if strings.ContainsRune(c.admin, '/') {
 		network = "unix"
 	}
-	c.http = &http.Client{Transport: &http.Transport{
+	transport := &http.Transport{
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 			if err := admin.CheckSocketPath(c.admin); err != nil && network == "unix" {
 				return nil, err
@@ -54,7 +54,8 @@ func (c *call) dial() {
 			}
 			return (&tls.Dialer{NetDialer: plain, Config: c.access.TLS}).DialContext(ctx, network, c.admin)
 		},
-	}, Timeout: 30 * time.Second}
+	}
+	c.http = &http.Client{Transport: withLocalToken{transport, c.admin}, Timeout: 30 * time.Second}
 }
 
 // newRequest returns a request to the node, with the token if there is one.

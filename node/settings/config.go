@@ -19,6 +19,9 @@ import (
 // MaxShards is the highest shard count of a cluster.
 const MaxShards = 4096
 
+// DefaultData is the default of the setting data.
+const DefaultData = "./data"
+
 // Config holds the values of all settings: a node's, and those of the command around it.
 // The methods that only package node needs are on this type, so that programs do not see them.
 type Config struct {
@@ -165,7 +168,7 @@ func DefaultConfig() Config {
 // Default returns the defaults for the command, which include the data directory and the addresses.
 func Default() Config {
 	c := DefaultConfig()
-	c.Data, c.Listen, c.Admin = "./data", "127.0.0.1:8080", "127.0.0.1:9090"
+	c.Data, c.Listen, c.Admin = DefaultData, "127.0.0.1:8080", "127.0.0.1:9090"
 	return c
 }
 

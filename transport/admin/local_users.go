@@ -3,6 +3,7 @@ package admin
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/netip"
@@ -11,42 +12,81 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/rookery-im/rookery/internal/adminkey"
 )
 
-// RefuseOtherUsers protects an admin address that has no token from the machine's other users. It admits
-// root, the node's user and the members of that user's own group. Probes and metrics stay open, and
-// requests from other machines pass, because only an address that was opened to them gets any.
-//
-// The node must listen on bound already. The error means that this system cannot tell who has connected.
-func RefuseOtherUsers(next http.Handler, bound net.Addr) (http.Handler, error) {
-	if _, isTCP := bound.(*net.TCPAddr); !isTCP {
-		return next, nil // Listen lets only its owner use a Unix socket
-	}
-	if err := trySocketOwner(bound); err != nil {
-		return nil, err
-	}
+// ownerLookup returns the user who has opened a TCP socket on this machine.
+type ownerLookup func(source, destination netip.AddrPort) (uid int, err error)
 
-	admitted := operators{uid: os.Geteuid(), group: ownGroup()}
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !isMonitoring(r) {
-			if err := admitted.check(r); err != nil {
-				refuse(w, r, http.StatusForbidden, err)
-				return
-			}
-		}
-		next.ServeHTTP(w, r)
-	}), nil
+// RefuseOtherUsers protects an admin address that has no token from the machine's other users. It admits
+// root, the node's user and the members of that user's own group. If the system does not tell who has
+// connected, it admits whoever can read a token that it writes to the directory data.
+//
+// Probes and metrics stay open, and requests from other machines pass, because only an address that was
+// opened to them gets any. The node must listen on bound already.
+func RefuseOtherUsers(next http.Handler, bound net.Addr, data string, log *slog.Logger) http.Handler {
+	return ownerLookup(socketOwner).refuseOtherUsers(next, bound, data, log)
 }
 
-// trySocketOwner looks up a connection of the node's own. Without that trial, a kernel that lacks the
-// lookup would lock out root too.
-func trySocketOwner(bound net.Addr) error {
+func (owner ownerLookup) refuseOtherUsers(next http.Handler, bound net.Addr, data string, log *slog.Logger) http.Handler {
+	if _, isTCP := bound.(*net.TCPAddr); !isTCP {
+		return next // Listen lets only its owner use a Unix socket
+	}
+
+	var guarded http.Handler
+	if err := owner.try(bound); err != nil {
+		log.Info("this system does not tell who connects to the admin address, so the address wants a token", "file", adminkey.LocalFile(data), "cause", err)
+		guarded = requireLocalToken(next, bound, data, log)
+	} else {
+		guarded = operators{uid: os.Geteuid(), group: ownGroup(), owner: owner}.guard(next)
+	}
+
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if isMonitoring(r) || isFromOtherMachine(r) {
+			next.ServeHTTP(w, r)
+			return
+		}
+		guarded.ServeHTTP(w, r)
+	})
+}
+
+// try looks up a connection of the node's own. Without that trial, a kernel that lacks the lookup would
+// lock out root too, and one that calls every socket root's would admit everybody.
+func (owner ownerLookup) try(bound net.Addr) error {
 	c, err := net.DialTimeout("tcp", bound.String(), 5*time.Second)
 	if err != nil {
 		return err
 	}
-	_, err = socketOwner(addrPort(c.LocalAddr().String()), addrPort(c.RemoteAddr().String()))
+	uid, err := owner(addrPort(c.LocalAddr().String()), addrPort(c.RemoteAddr().String()))
+	if err == nil && uid != os.Geteuid() {
+		err = fmt.Errorf("the kernel names user %d as the owner of the node's own socket", uid)
+	}
 	return errors.Join(err, c.Close())
+}
+
+// requireLocalToken refuses everybody if it cannot write the token, so that a node with a full disk still starts.
+func requireLocalToken(next http.Handler, bound net.Addr, data string, log *slog.Logger) http.Handler {
+	const cause = "this system does not tell the node which user has connected"
+	token := adminkey.NewLocalToken(bound.String())
+	refusal := fmt.Errorf("%s; as root or the node's user, give `rookery ctl` --admin-token-file %q, or send that file's text as Authorization: Bearer",
+		cause, adminkey.LocalFile(data))
+
+	if err := adminkey.WriteLocalToken(data, token); err != nil {
+		refusal = fmt.Errorf("%s, and the node cannot write an admin token (%w); correct that or set admin-token-file, and restart the node", cause, err)
+		log.Error("the admin address serves only probes and metrics", "err", refusal)
+	}
+	return requireToken(next, token, refusal)
+}
+
+func isFromOtherMachine(r *http.Request) bool {
+	client, server := endsOf(r)
+	from, to := client.Addr(), server.Addr()
+	return from != to && !from.IsLoopback() && !to.IsLoopback()
+}
+
+func endsOf(r *http.Request) (client, server netip.AddrPort) {
+	return addrPort(r.RemoteAddr), addrPort(fmt.Sprint(r.Context().Value(http.LocalAddrContextKey)))
 }
 
 // addrPort parses the address of a TCP socket.
@@ -59,6 +99,7 @@ func addrPort(text string) netip.AddrPort {
 type operators struct {
 	uid   int
 	group *user.Group // may be nil
+	owner ownerLookup
 }
 
 // ownGroup returns the node's group if that has the name of the node's user, as "rookery" has. A shared
@@ -72,14 +113,19 @@ func ownGroup() *user.Group {
 	return group
 }
 
-// check returns why a request is refused, or nil.
-func (o operators) check(r *http.Request) error {
-	client, server := addrPort(r.RemoteAddr), addrPort(fmt.Sprint(r.Context().Value(http.LocalAddrContextKey)))
-	if from, to := client.Addr(), server.Addr(); from != to && !from.IsLoopback() && !to.IsLoopback() {
-		return nil // another machine
-	}
+func (o operators) guard(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if err := o.check(r); err != nil {
+			refuse(w, r, http.StatusForbidden, err)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}
 
-	uid, err := socketOwner(client, server)
+// check returns why a request from this machine is refused, or nil.
+func (o operators) check(r *http.Request) error {
+	uid, err := o.owner(endsOf(r))
 	if err != nil {
 		return fmt.Errorf("cannot tell which user of this machine has connected (%w); give the node and `rookery ctl` an --admin-token-file", err)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -43,16 +44,12 @@ func needRoot(t *testing.T) {
 func TestOtherUsersGetOnlyProbesAndMetrics(t *testing.T) {
 	needRoot(t)
 	server := httptest.NewUnstartedServer(nil)
-	guarded, err := RefuseOtherUsers(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), server.Listener.Addr())
-	if err != nil {
-		t.Fatal(err)
-	}
-	server.Config.Handler = guarded
+	server.Config.Handler = RefuseOtherUsers(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), server.Listener.Addr(), t.TempDir(), slog.New(slog.DiscardHandler))
 	server.Start()
 	defer server.Close()
 
 	for path, ofOthers := range map[string]int{
-		"/v1/backup": 403, "/v1/status": 403, "/debug/pprof/heap": 403, "/": 403, "/metrics/../v1/backup": 403,
+		"/v1/backup": 403, "/v1/status": 403, "/debug/pprof/heap": 403, "/metrics/../v1/backup": 403,
 		"/metrics": 200, "/healthz": 200, "/readyz": 200, "/servingz": 200,
 	} {
 		for uid, want := range map[int]int{0: 200, nobody: ofOthers} {
@@ -91,13 +88,13 @@ func TestWhoIsAnOperator(t *testing.T) {
 	request := &http.Request{RemoteAddr: c.LocalAddr().String()}
 	request = request.WithContext(context.WithValue(t.Context(), http.LocalAddrContextKey, c.RemoteAddr()))
 
-	if err := (operators{uid: nobody}).check(request); err != nil {
+	if err := (operators{owner: socketOwner, uid: nobody}).check(request); err != nil {
 		t.Errorf("the node's own user: %v", err)
 	}
-	if err := (operators{uid: 1, group: &user.Group{Gid: account.Gid}}).check(request); err != nil {
+	if err := (operators{owner: socketOwner, uid: 1, group: &user.Group{Gid: account.Gid}}).check(request); err != nil {
 		t.Errorf("a member of its group: %v", err)
 	}
-	err = operators{uid: 1, group: &user.Group{Gid: "1", Name: "rookery"}}.check(request)
+	err = operators{owner: socketOwner, uid: 1, group: &user.Group{Gid: "1", Name: "rookery"}}.check(request)
 	if err == nil || !strings.Contains(err.Error(), "usermod -aG rookery") {
 		t.Errorf("another user: %v", err)
 	}

@@ -12,6 +12,10 @@ var errToken = errors.New("the admin token is missing or wrong; give `rookery ct
 
 // RequireToken refuses every request without the bearer token, except the probes.
 func RequireToken(next http.Handler, token string) http.Handler {
+	return requireToken(next, token, errToken)
+}
+
+func requireToken(next http.Handler, token string, refusal error) http.Handler {
 	want := sha256.Sum256([]byte(token)) // comparing hashes also hides the token's length
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		scheme, given, _ := strings.Cut(r.Header.Get("Authorization"), " ")
@@ -21,7 +25,7 @@ func RequireToken(next http.Handler, token string) http.Handler {
 			return
 		}
 		w.Header().Set("WWW-Authenticate", `Bearer realm="rookery admin"`)
-		refuse(w, r, http.StatusUnauthorized, errToken)
+		refuse(w, r, http.StatusUnauthorized, refusal)
 	})
 }
 

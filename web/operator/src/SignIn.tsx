@@ -11,7 +11,7 @@ export function SignIn() {
   }
 
   return (
-    <Card title="This admin address is locked" note="The token is in the node's admin-token-file">
+    <Card title="This admin address is locked" note="The token is in the node's admin-token-file, or else in the file local-admin-token in its data directory">
       <form class="controls" onSubmit={submit}>
         <label for="token">Admin token</label>
         <input id="token" class="input" type="password" required autofocus autocomplete="off" maxLength={1024}
