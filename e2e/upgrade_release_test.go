@@ -68,8 +68,11 @@ func TestUpgradedNodeWaitsForOlderOnes(t *testing.T) {
 
 	last := c.nodes[2]
 	last.stop()
+	before := len(last.logged())
+	saysUp := func() bool { return strings.Contains(last.logged()[before:], "Rookery is up") }
 	last.begin = running(binary(t))
 	last.start()
+	last.awaitLogged("Waiting to serve")
 	last.awaitStatus("waits until its cluster has risen from feature level 10")
 	eventually(t, "the log names the old members", func() error {
 		if log := last.logTail(); !strings.Contains(log, "waits for members that run release 0.6 or older") {
@@ -78,9 +81,18 @@ func TestUpgradedNodeWaitsForOlderOnes(t *testing.T) {
 		return nil
 	})
 	expectGroupChat(c.nodes[0], c.nodes[1], tokens["founder/1"], tokens["member/1"])
+	if saysUp() {
+		t.Error("the waiting node says that it is up")
+	}
 
 	c.restartAllAs(binary(t))
 	expectGroupChat(last, c.nodes[0], tokens["founder/1"], tokens["member/1"])
+	eventually(t, "the node says that it is up", func() error {
+		if !saysUp() {
+			return errors.New(last.logTail())
+		}
+		return nil
+	})
 }
 
 // rollForthAndBack upgrades the nodes of the last release one by one, rolls them back, and upgrades them again.

@@ -11,6 +11,7 @@ import (
 	"github.com/rookery-im/rookery/cluster/agent"
 	"github.com/rookery-im/rookery/cluster/route"
 	"github.com/rookery-im/rookery/cluster/status"
+	"github.com/rookery-im/rookery/cluster/upgrade"
 	"github.com/rookery-im/rookery/internal/limits"
 )
 
@@ -70,6 +71,10 @@ func (n *Node) openCluster() error {
 // Joined returns a channel that is closed once the node has created or joined a
 // cluster, in this run or an earlier one.
 func (n *Node) Joined() <-chan struct{} { return n.agent.Joined() }
+
+// AwaitsLevel returns why a node serves nobody while its cluster is below the oldest feature level
+// of this version, or nil. Call it after Joined.
+func (n *Node) AwaitsLevel() error { return upgrade.Waiting(n.agent.View()) }
 
 // join asks the cluster to admit this node, now that clients can connect.
 func (n *Node) join() error {
