@@ -68,7 +68,6 @@ func (c *converter) park(n uint32, step *storepb.Step) error {
 	value, err := step.MarshalVTStrict()
 	c.Store.Put(mailbox.Space{Shard: n}.Key("", mailbox.Parked, mailbox.ParkedSuffix(step.GetTo(), row.GetNext())...), value)
 	row.Next++
-	row.Bytes += uint64(len(value))
 	return err
 }
 

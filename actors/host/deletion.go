@@ -30,7 +30,7 @@ func (q *quarantine) continueDeletion(r *faultRecord, d *deletion) {
 	}
 
 	if parked := r.owed.steps(); parked > 0 {
-		q.unpark(r, min(parked, limits.DeletedPage), r.owed.bytes)
+		q.unpark(r, min(parked, limits.DeletedPage))
 		if r.owed.steps() > 0 {
 			return
 		}

@@ -109,7 +109,7 @@ func (s *Shard) placeOf(id string) observe.Place {
 
 func (f Fault) shown() observe.Fault {
 	at := func(ms uint64) time.Time { return time.UnixMilli(int64(ms)).UTC() }
-	shown := observe.Fault{Cause: f.Cause, At: at(f.At), Parked: f.Parked, Dropped: f.Dropped}
+	shown := observe.Fault{Cause: f.Cause, At: at(f.At), Parked: f.Parked}
 	if f.Quarantined {
 		shown.Since, shown.RetryAt = at(f.Since), at(f.RetryAt)
 	}

@@ -59,7 +59,7 @@ func NewMetrics(with prometheus.Registerer) *Metrics {
 		BatchBytes:     histogram("batch_bytes", "Bytes per proposed batch.", 64, 4),
 		Drops: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Namespace: "rookery", Subsystem: "host", Name: "drops_total",
-			Help: "Dropped work by reason: batch (lost by Raft), busy (queue full), input (actor panicked), step (too many wait for a quarantined actor), term (batch from another term), watch (too many watchers).",
+			Help: "Dropped work by reason: batch (lost by Raft), busy (queue full), input (actor panicked), step (for an invalid id), term (batch from another term), watch (too many watchers).",
 		}, []string{"reason"}),
 	}
 	m.dropBatch = m.Drops.WithLabelValues("batch")

@@ -71,12 +71,12 @@ type Fault struct {
 	Quarantined        bool
 	// Since is the start of the quarantine, and RetryAt its next trial.
 	Since, RetryAt uint64
-	// Parked steps wait for the actor. Dropped ones did not fit into that queue.
-	Parked, Dropped int
+	// Parked steps wait for the actor.
+	Parked int
 }
 
 func (r *faultRecord) describe() Fault {
-	f := Fault{Actor: r.id, Kind: r.kind.Name, Cause: r.cause, At: r.at, Parked: r.owed.steps(), Dropped: int(r.owed.dropped)}
+	f := Fault{Actor: r.id, Kind: r.kind.Name, Cause: r.cause, At: r.at, Parked: r.owed.steps()}
 	if r.quarantined() {
 		f.Quarantined, f.Since, f.RetryAt = true, r.since, r.at+millis.Of(r.backoff)
 	}
@@ -164,7 +164,7 @@ func (q *quarantine) begin(r *faultRecord, f *guard.Fault) {
 func (q *quarantine) end(r *faultRecord) {
 	s, followers := q.shard, r.followers
 	r.phase, r.wasDeleted, r.followers = released{}, false, nil
-	s.log.Info("an actor has left its quarantine", "actor", r.id, "kind", r.kind.Name, "dropped", r.owed.dropped)
+	s.log.Info("an actor has left its quarantine", "actor", r.id, "kind", r.kind.Name)
 
 	s.rewatch(r.id, "")
 	for _, conn := range followers {

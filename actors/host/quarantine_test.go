@@ -159,22 +159,63 @@ func TestLostBatchOfATrial(t *testing.T) {
 	w.expectTexts("bob2", "x")
 }
 
-// A full queue holds up nobody, and its drops are still known to the next leader.
-func TestParkedStepsAreBounded(t *testing.T) {
-	w := quarantineWorld(t)
-	w.bugs["bob2"] = "load"
-	const fit = 128
-	step := copyTo("bob2", strings.Repeat("x", limits.ParkedBytes/fit-100))
-	for n := range uint64(fit + 3) {
-		if err := w.shards[2].TakeStep(1, n+1, step); err != nil {
-			t.Fatal(err)
+// However many steps wait for an actor, it gets them all. Memory has only a few, even of those that arrive during its trial.
+func TestNoParkedStepIsLost(t *testing.T) {
+	for name, tc := range map[string]struct{ steps, size int }{"many": {70_000, 0}, "large": {140, 512 << 10}} {
+		t.Run(name, func(t *testing.T) {
+			w := quarantineWorld(t)
+			w.loadOffTheLoop()
+			r, given, counter := w.shards[2], 0, &countsSteps{t: t}
+			give := func(steps int) {
+				for range steps {
+					given++
+					if err := r.TakeStep(1, uint64(given), copyTo("bob2", fmt.Sprint(given, " ", strings.Repeat("x", tc.size)))); err != nil {
+						t.Fatal(err)
+					}
+					if tc.size > 0 || given%500 == 1 {
+						w.after(50 * time.Millisecond)
+					}
+				}
+			}
+			load := w.load
+			w.load = func(string, actor.Rows, []actor.Attachment) (actor.Core, error) { return nil, errors.New("damaged") }
+			give(tc.steps)
+			w.after(5 * time.Second)
+
+			w.load = func(id string, rows actor.Rows, att []actor.Attachment) (_ actor.Core, err error) {
+				counter.Core, err = load(id, rows, att)
+				return counter, err
+			}
+			r.crash(2)
+			w.settle()
+			give(tc.steps / 20)
+			if trial, ok := r.quarantine.recordOf("bob2").phase.(*trial); !ok || len(trial.late) > limits.ParkedInMemory {
+				t.Error("the trial has ended, or has too many steps in memory")
+			}
+			w.after(time.Minute)
+			w.expectQuarantined()
+			if counter.steps != given {
+				t.Errorf("the actor got %d of %d steps", counter.steps, given)
+			}
+		})
+	}
+}
+
+// countsSteps expects copies whose texts begin with 1, 2 and so on.
+type countsSteps struct {
+	actor.Core
+	t     *testing.T
+	steps int
+}
+
+func (c *countsSteps) Step(_ actor.Context, in actor.Input) actor.Output {
+	if m, ok := in.(actor.Relayed); ok {
+		c.steps++
+		if number, _, _ := strings.Cut(string(m.Step.GetCopy().GetPayload()), " "); number != fmt.Sprint(c.steps) && !c.t.Failed() {
+			c.t.Errorf("step %s arrives in place of %d", number, c.steps)
 		}
-		w.after(50 * time.Millisecond)
 	}
-	w.shards[2].crash(2)
-	if f, _ := w.shards[2].LastFault("bob2"); f.Parked != fit || f.Dropped != 3 {
-		t.Errorf("%+v", f)
-	}
+	return actor.Output{}
 }
 
 // Clients that retry must not make the host run broken code more often.

@@ -15,10 +15,17 @@ import (
 // trial is one attempt to end a quarantine. The actor changes its era if it owes that, loads, runs its due tick,
 // and takes its parked steps. It gets no other input until all of that has succeeded.
 type trial struct {
-	stored uint64          // the steps below this number were parked before the trial, and are read from the rows
+	stored uint64          // the steps below this number are read from the rows
 	late   []*storepb.Step // the later ones; if the trial waited for their rows, a busy actor would never catch up
 	batch  uint64          // the trial reads no rows until this batch is settled
 	busy   bool            // a read or a page of inputs is under way
+}
+
+// addLate takes a step that has just been parked. If memory has too many, the trial reads them from the rows after all.
+func (t *trial) addLate(r *faultRecord, step *storepb.Step) {
+	if t.late = append(t.late, step); len(t.late) > limits.ParkedInMemory {
+		t.stored, t.late, t.batch = r.owed.next, nil, r.batch
+	}
 }
 
 // trialInput is an input of a trial: a parked step, or the end of a page of steps if step is nil.
@@ -26,7 +33,6 @@ type trialInput struct {
 	record *faultRecord
 	trial  *trial
 	step   *storepb.Step
-	size   uint64
 }
 
 func (trialInput) Traits() nodepb.Traits { return nodepb.Traits{Essential: true, Brief: true} }
@@ -49,13 +55,13 @@ func (q *quarantine) continueTrial(r *faultRecord, t *trial) {
 	}
 
 	t.busy = true
-	switch first := r.owed.first; {
+	switch first, stored := r.owed.first, t.stored; {
 	case r.owed.era:
 		q.beginEra(r, t)
-	case first < t.stored:
+	case first < stored:
 		var steps []*storepb.Step
 		q.runAside(r, func(ctx actor.Context, _ *actorrows.Rows) (err error) {
-			steps, err = readParked(ctx.Rows.Local(""), r.id, first, t.stored)
+			steps, err = readParked(ctx.Rows.Local(""), r.id, first, stored)
 			return err
 		}, func() { q.givePage(r, t, steps) })
 	default:
@@ -71,7 +77,7 @@ func (q *quarantine) continueTrial(r *faultRecord, t *trial) {
 // givePage gives the actor its next parked steps, of which there may be none.
 func (q *quarantine) givePage(r *faultRecord, t *trial, steps []*storepb.Step) {
 	for _, step := range append(steps, nil) {
-		_ = q.shard.Tell(r.id, trialInput{r, t, step, uint64(step.SizeVT())}) // an error means that the term has ended
+		_ = q.shard.Tell(r.id, trialInput{r, t, step}) // an error means that the term has ended
 	}
 }
 
@@ -91,7 +97,7 @@ func (q *quarantine) passed(a *activation, in trialInput) {
 	switch r := in.record; {
 	case !in.current():
 	case in.step != nil:
-		q.unpark(r, 1, in.size)
+		q.unpark(r, 1)
 		a.batch = r.batch
 	case r.owed.any():
 		in.trial.busy = false // the next tick gives the actor another page

@@ -141,7 +141,7 @@ func printFault(w io.Writer, a observe.Actor) {
 	fmt.Fprintf(w, "Last fault:\t%s  %s\n", f.At.Format(time.RFC3339), shown(f.Cause))
 	if a.State == observe.Quarantined {
 		fmt.Fprintf(w, "Quarantine:\tsince %s, next attempt at %s\n", f.Since.Format(time.RFC3339), f.RetryAt.Format(time.RFC3339))
-		fmt.Fprintf(w, "Parked steps:\t%d, and %d dropped\n", f.Parked, f.Dropped)
+		fmt.Fprintf(w, "Parked steps:\t%d\n", f.Parked)
 	}
 }
 

@@ -11,10 +11,9 @@ const (
 	FaultyActors  = 1024        // that one shard remembers, besides those with parked steps
 	FaultCause    = 200         // characters of a fault's description
 
-	ParkedSteps = 65_536   // that wait for one quarantined actor
-	ParkedBytes = 64 << 20 // their size
-	ParkedPage  = 128      // that the actor takes in one tick
-	DeletedPage = 1024     // rows of a quarantined actor that one batch deletes
+	ParkedPage     = 128  // parked steps that an actor takes in one tick
+	ParkedInMemory = 256  // steps that arrive during a trial, and that it keeps in memory
+	DeletedPage    = 1024 // rows of a quarantined actor that one batch deletes
 
 	StuckSeconds = 5 // for which one call into an actor may compute, before the node is unhealthy
 )

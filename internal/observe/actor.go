@@ -52,7 +52,6 @@ type Fault struct {
 	Since   time.Time `json:"since,omitzero"`
 	RetryAt time.Time `json:"retryAt,omitzero"`
 	Parked  int       `json:"parked"` // updates from other actors
-	Dropped int       `json:"dropped"`
 }
 
 // Details is the response of GET /v1/actors/{id}.

@@ -86,10 +86,10 @@ test("a measurement shows who is busy", async () => {
 // A release has no way to plant a fault, so the node's answer is replaced.
 test("quarantined actors are listed while there are any, and a cause stays text", async () => {
   const time = new Date().toISOString();
-  const actors = [{ actor: "bob", kind: "user", shard: 3, node: 1, cause: "<b>damaged</b>", since: time, retryAt: time, parked: 12, dropped: 2 }];
+  const actors = [{ actor: "bob", kind: "user", shard: 3, node: 1, cause: "<b>damaged</b>", since: time, retryAt: time, parked: 12 }];
   const json = { actors, total: 1, unanswered: [{ node: 2, error: "no answer in time" }] };
   await page.route(/actors:quarantined/, (route) => route.fulfill({ json }));
-  await shows(card("Quarantined actors"), /bob.*12 2 dropped<b>damaged<\/b>.*Node 2 did not answer/);
+  await shows(card("Quarantined actors"), /bob.*12<b>damaged<\/b>.*Node 2 did not answer/);
   await checkAppearance("quarantine");
 
   await page.unrouteAll();

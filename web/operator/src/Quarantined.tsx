@@ -1,7 +1,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { get, type Quarantine } from "./api";
 import { formatClock, formatDate, formatNumber } from "./format";
-import { Card, Table, Tag, Unanswered } from "./parts";
+import { Card, Table, Unanswered } from "./parts";
 
 const pauseMs = 5000;
 const columns = ["Actor", "Kind", "Shard", "Node", "Since", "Next attempt", "Parked steps", "Cause"];
@@ -39,7 +39,7 @@ export function Quarantined() {
             <td>{a.node}</td>
             <td>{formatDate(a.since)}</td>
             <td>{formatClock(Date.parse(a.retryAt))}</td>
-            <td>{formatNumber(a.parked)} {a.dropped > 0 && <Tag tone="bad">{formatNumber(a.dropped)} dropped</Tag>}</td>
+            <td>{formatNumber(a.parked)}</td>
             <td class="wraps"><bdi>{a.cause}</bdi></td>
           </tr>
         ))}

@@ -126,7 +126,7 @@ export interface Top {
 }
 
 export interface Quarantine {
-  actors: (Place & { cause: string; since: string; retryAt: string; parked: number; dropped: number })[];
+  actors: (Place & { cause: string; since: string; retryAt: string; parked: number })[];
   total: number;
   unanswered: Failure[];
 }
