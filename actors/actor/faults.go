@@ -1,6 +1,30 @@
 package actor
 
-import nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+import (
+	"cmp"
+	"time"
+
+	"github.com/rookery-im/rookery/persistence/mailbox"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// ReprieveOf returns the Tick.Expiry before which nothing that waits for an actor of this shard may expire by age,
+// because the actor is or was quarantined, or 0. While the end is open, the result is a minute after expiry.
+// Call it only for something that would expire, because it may need the disk.
+func ReprieveOf(rows Rows, id string, expiry uint64) (uint64, error) {
+	shard := rows.Local("")
+	if shard == nil {
+		return 0, nil
+	}
+	value, ok, err := shard.Get(byte(mailbox.Reprieve), []byte(id))
+	if !ok || err != nil {
+		return 0, err
+	}
+	var row storepb.ReprieveRow
+	err = row.UnmarshalVT(value)
+	return cmp.Or(row.GetUntil(), expiry+uint64(time.Minute.Milliseconds())), err
+}
 
 // Deletion deletes a quarantined actor. It must not need the actor to load, nor any of its rows to make sense.
 // Its methods may run off the loop and more than once, and read Context.Rows.

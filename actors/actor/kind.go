@@ -18,6 +18,8 @@ type Kind struct {
 	// Resumes is set if an actor may have work to finish without a further input. The host
 	// then stores which actors are active, and gives them a Resume if their state is lost.
 	Resumes bool
+	// Reprieves is set if the host must store a reprieve for a quarantined actor. See ReprieveOf.
+	Reprieves bool
 	// Load builds an actor from its rows, and from the attachments that it had
 	// when it hibernated. It must not keep the slice or the rows. It may run off
 	// the loop, so it must not change anything that actors share.

@@ -68,6 +68,30 @@ func TestFaultyUserKeepsRowsAndSteps(t *testing.T) {
 	}
 }
 
+// A backup from during or after a quarantine keeps the messages that are overdue. The rows are those of level 13, and must never change.
+func TestReprieveOutlastsARestore(t *testing.T) {
+	for row, kept := range map[string]bool{
+		"\x08\x01":                         true,  // open
+		"\x10\x80\x80\x80\x80\x80\x80\x01": true,  // ends in 2109
+		"\x10\x02":                         false, // has ended
+	} {
+		rows := rowMap{string(home.Key("", 'R', []byte("bob")...)): []byte(row)}
+		message := &storepb.Entry_Message{Message: &storepb.Message{From: "bob", Device: 2, Peer: "ann", Order: 1}}
+		rows.set(home.Key("bob", mailbox.Account), &storepb.AccountRow{Created: 1, LastDevice: 1})
+		rows.set(home.Key("bob", mailbox.Device, mailbox.U32(1)...), &storepb.DeviceRow{Device: 1})
+		rows.set(home.Key("bob", mailbox.Mailbox), &storepb.MailboxRow{LastSeq: 1})
+		rows.set(home.Key("bob", mailbox.Entry, mailbox.U64(1)...), &storepb.Entry{Seq: 1, Expires: 2, Body: message})
+
+		skipped := rows.restore(t, 0)
+		era, _ := actor.EraAt(restoredAt)
+		var e storepb.Entry
+		err := e.UnmarshalVT(rows[string(home.Key("bob", mailbox.Entry, mailbox.U64(era.Floor()+1)...))])
+		if err != nil || skipped != nil || (e.GetMessage() != nil) != kept {
+			t.Errorf("with the reprieve %q, the entry is %v; skipped: %v", row, &e, skipped)
+		}
+	}
+}
+
 // No row of any kind of actor stops a restore, or gets another actor skipped. A skipped branch keeps its cursor.
 func TestNoRowStopsARestore(t *testing.T) {
 	const id = "g_1"

@@ -55,7 +55,7 @@
 //   - the fourth panic in 10 s.
 //
 // The actor's requests are then refused. Steps from outboxes wait in the shard's own rows (parked.go), until the
-// actor passes a trial (trial.go) or the operator deletes it (deletion.go).
+// actor passes a trial (trial.go) or the operator deletes it (deletion.go). A user's messages do not expire meanwhile (reprieve.go).
 //
 // # Lost proposals
 //

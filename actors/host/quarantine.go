@@ -16,7 +16,7 @@ import (
 )
 
 // quarantine keeps the faults of the shard's actors, and answers for those that cannot run. It ends with the
-// term, because the next leader meets the same faults. Only the work that an actor owes is stored (parked.go).
+// term, because the next leader meets the same faults. Only owed work (parked.go) and reprieves are stored.
 type quarantine struct {
 	shard   *Shard
 	byActor map[string]*faultRecord
@@ -38,6 +38,7 @@ type faultRecord struct {
 	since      uint64
 	backoff    time.Duration // the time from the last fault to the next trial
 	wasDeleted bool          // a deletion has ended, and the actor has passed no trial since
+	empty      bool          // the actor has no rows or is deleted, so that it needs no reprieve
 	followers  []uint64      // the gateways that wait for a channel
 }
 
@@ -96,7 +97,7 @@ func (s *Shard) Quarantined() (list []Fault) {
 
 // LastFault returns an actor's last fault in this term. The shard remembers it for limits.FaultMemory.
 func (s *Shard) LastFault(id string) (Fault, bool) {
-	if r := s.quarantine.byActor[id]; r != nil {
+	if r := s.quarantine.byActor[id]; r != nil && r.at != 0 {
 		return r.describe(), true
 	}
 	return Fault{}, false
@@ -152,6 +153,7 @@ func (q *quarantine) begin(r *faultRecord, f *guard.Fault) {
 
 	if !r.quarantined() {
 		r.since = r.at
+		q.checkEmpty(r)
 	}
 	if _, deletes := r.phase.(*deletion); !deletes { // a deletion does not need the actor to run
 		r.phase = awaitsTrial{}
@@ -216,6 +218,7 @@ func (q *quarantine) tick(now uint64) {
 		if !s.Leading() || s.batches.open.halfFull() {
 			break
 		}
+		q.updateReprieve(r)
 		switch phase := r.phase.(type) {
 		case *deletion:
 			q.continueDeletion(r, phase)
@@ -252,7 +255,7 @@ func (q *quarantine) needs(r *faultRecord) bool {
 		return true
 	}
 	stillActive := r.quarantined() && q.shard.actors.find(r.id) != nil
-	return stillActive || r.owed.any() || r.batch > q.shard.batches.settled || len(r.followers) > 0
+	return stillActive || r.owed.any() || r.owed.reprieve != nil || r.batch > q.shard.batches.settled || len(r.followers) > 0
 }
 
 // abandon ends the trials and deletions, because their batches may be lost.

@@ -18,6 +18,7 @@ import (
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
 // Shard hosts the actors of one shard on this node. Only the loop may call it.
@@ -202,7 +203,7 @@ func (s *Shard) Lead(term uint64) {
 	s.reset()
 	fetch(s, s.readState, func(stored storedState) {
 		s.term, s.era, s.relay, s.leading = term, stored.era, stored.relay, true
-		s.quarantine.restore(stored.owing)
+		s.quarantine.restore(stored)
 		s.broadcasts.add(s.resumes.restore(stored.resumes))
 		s.jobs.restore(&s.cfg, stored.jobs)
 		s.log.Debug("leading", "term", term)
@@ -215,21 +216,23 @@ func (s *Shard) Lead(term uint64) {
 
 // storedState is what a new leader needs of the shard's own rows.
 type storedState struct {
-	era     actor.Era
-	relay   relay
-	resumes []string
-	jobs    jobCounters
-	owing   []Owing
+	era       actor.Era
+	relay     relay
+	resumes   []string
+	jobs      jobCounters
+	owing     []ActorRow[storepb.QuarantineRow]
+	reprieves []ActorRow[storepb.ReprieveRow]
 }
 
 func (s *Shard) readState(rows *actorrows.Rows) (storedState, error) {
 	stored := storedState{relay: newRelay(s)}
-	var errs [5]error
+	var errs [6]error
 	stored.era, errs[0] = ReadEra(rows)
 	errs[1] = stored.relay.restore(rows)
 	stored.resumes, errs[2] = readResumes(rows)
 	stored.jobs, errs[3] = readJobCounters(rows)
 	stored.owing, errs[4] = ReadOwing(rows)
+	stored.reprieves, errs[5] = readActorRows(rows, mailbox.Reprieve, (*storepb.ReprieveRow).UnmarshalVT)
 	return stored, errors.Join(errs[:]...)
 }
 
@@ -293,7 +296,7 @@ func (s *Shard) Tick() (behind bool) {
 	}
 
 	queuesBehind := jobsBehind || s.actors.wheel.Behind() || s.roll.releasing() || s.redirects.due(now)
-	return s.Leading() && (queuesBehind || s.evictor.ended != nil || len(s.quarantine.records) > 0)
+	return s.Leading() && (queuesBehind || s.evictor.ended != nil || s.CountQuarantined() > 0)
 }
 
 func (s *Shard) loaderBusy() bool { return s.cfg.Loader != nil && s.cfg.Loader.Busy() }

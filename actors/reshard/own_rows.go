@@ -24,7 +24,7 @@ func (c *copier) copyOwnRow(r row) error {
 		if _, isBranch := branch.GroupOf(string(r.suffix)); !isBranch {
 			c.put(c.ShardOf(string(r.suffix)), r)
 		}
-	case mailbox.Quarantine:
+	case mailbox.Quarantine, mailbox.Reprieve:
 		c.put(c.ShardOf(string(r.suffix)), r)
 	case mailbox.Parked:
 		id, _, err := mailbox.SplitPeer(r.suffix)

@@ -9,7 +9,7 @@
 //	outbox           each step goes to the outbox from its recipient's shard to itself
 //	job              it moves with the actor that caused it, and keeps its id
 //	resume list      an id moves with its actor, or with the parts of its branch
-//	quarantine       its row and parked steps move with their actor
+//	quarantine       its rows and parked steps move with their actor
 //	era              every shard gets it
 //
 // Any other row of a shard itself is refused, so that a new kind is never lost unnoticed.

@@ -97,6 +97,13 @@ func TestQueuesAreMerged(t *testing.T) {
 	expectCopy(t, from, want)
 }
 
+func TestReprieveFollowsItsUser(t *testing.T) {
+	from, want := memory{}, memory{}
+	from.set(1, "", mailbox.Reprieve, []byte("bob"), &storepb.ReprieveRow{Since: 5})
+	want.set(3, "", mailbox.Reprieve, []byte("bob"), &storepb.ReprieveRow{Since: 5})
+	expectCopy(t, from, want)
+}
+
 // A push job has no key, so it follows the user in its body. Each queue has its own numbers.
 func TestPushJobsFollowTheirUsers(t *testing.T) {
 	from, want := memory{}, memory{}

@@ -32,6 +32,21 @@ func (u *State) tick(m actor.Tick) {
 	u.schedule()
 }
 
+// expired reports whether an entry must leave the mailbox, or must not enter it.
+func (u *State) expired(it *item, now actor.Tick) bool {
+	f := disappearingOf(u)
+	return f.ended(it, now) && (f.byClock(it) || !u.reprieved())
+}
+
+// reprieved reports whether nothing may expire by age, because of a quarantine.
+func (u *State) reprieved() bool {
+	if !u.readReprieve && u.rows.Store != nil && u.rows.Err == nil {
+		u.readReprieve = true
+		u.reprieve, u.rows.Err = actor.ReprieveOf(u.rows.Store, u.id, u.ctx.Expiry)
+	}
+	return u.ctx.Expiry < u.reprieve
+}
+
 // loadExpiring is loadFor for the entries that have expired by a time.
 func (cs *conversations) loadExpiring(now actor.Tick) {
 	for i := range cs.u.index.items {
@@ -45,7 +60,7 @@ func (cs *conversations) loadExpiring(now actor.Tick) {
 func (ix *index) expire(now actor.Tick) {
 	ix.u.convs.loadExpiring(now)
 	ix.dropWhere(dropExpired, func(it item) bool {
-		return disappearingOf(ix.u).ended(&it, now) && !(ix.u.ctx.OutboxFull && it.kind == itemInbound && !it.acked)
+		return ix.u.expired(&it, now) && !(ix.u.ctx.OutboxFull && it.kind == itemInbound && !it.acked)
 	})
 }
 

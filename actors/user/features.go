@@ -97,7 +97,7 @@ func (k *kind) actorKind() actor.Kind {
 		}
 		return s, nil
 	}
-	return actor.Kind{Name: "user", Load: load, Detach: detachUnloaded, BeginEra: k.beginEra, Deletion: forcedDeletion{k}}
+	return actor.Kind{Name: "user", Reprieves: true, Load: load, Detach: detachUnloaded, BeginEra: k.beginEra, Deletion: forcedDeletion{k}}
 }
 
 func newKind(set Settings, list []userFeature) *kind {

@@ -28,6 +28,7 @@ type State struct {
 	account  *storepb.AccountRow // nil if the name was never registered
 	deadline uint64              // see schedule
 	agesAt   uint64              // the same for what expires by age, which a gap in time delays
+	reprieve uint64              // actor.ReprieveOf, as last read
 	noRows   bool                // the store had no row at load
 	stepped  bool                // a step has run
 
@@ -69,7 +70,12 @@ func (u *State) exists() bool {
 }
 
 // Deadline implements actor.Core.
-func (u *State) Deadline() uint64 { return earliest(u.agesAt, u.ClockDeadline()) }
+func (u *State) Deadline() uint64 {
+	if u.agesAt == 0 {
+		return u.ClockDeadline()
+	}
+	return earliest(max(u.agesAt, u.reprieve), u.ClockDeadline())
+}
 
 // ClockDeadline implements actor.Punctual.
 func (u *State) ClockDeadline() uint64 {

@@ -56,6 +56,7 @@ const Era Kind = 'E'
 const (
 	Quarantine Kind = 'Q' // actor id: QuarantineRow
 	Parked     Kind = 'p' // ParkedSuffix: Step
+	Reprieve   Kind = 'R' // actor id: ReprieveRow
 )
 
 // Reserved reports whether k is a kind that the features of an actor must not use.

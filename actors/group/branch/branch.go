@@ -123,7 +123,7 @@ func (b *branch) Prepare(in actor.Input, rows actor.Rows) error {
 		return err
 	}
 	if tick, ok := in.(actor.Tick); ok {
-		return errors.Join(b.findDeleted(rows), b.log.PrepareTrim(rows, tick.Expiry))
+		return errors.Join(b.findDeleted(rows), b.readReprieve(rows, tick.Expiry), b.log.PrepareTrim(rows, tick.Expiry))
 	}
 	return nil
 }
@@ -166,6 +166,22 @@ func (b *branch) findDeleted(rows actor.Rows) error {
 			}
 			m.checked, m.deleted = true, err == nil && account.GetCreated() != m.row.GetAccount()
 		}
+	}
+	return nil
+}
+
+// readReprieve makes the log keep its entries for the members that are or were quarantined.
+func (b *branch) readReprieve(rows actor.Rows, expiry uint64) error {
+	if !core.Due(b.log.Deadline(), expiry) {
+		return nil
+	}
+	b.log.Reprieve = 0
+	for user := range b.members.Keys {
+		until, err := actor.ReprieveOf(rows, user, expiry)
+		if err != nil {
+			return err
+		}
+		b.log.Reprieve = max(b.log.Reprieve, until)
 	}
 	return nil
 }

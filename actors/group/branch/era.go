@@ -82,7 +82,7 @@ func (b *branch) catchUp(o *core.Output, shard uint32, groupRows actor.Rows) err
 			return nil
 		}
 		b.log.SkipTo(o, e.GetSeq()-1)
-		b.append(o, e)
+		b.append(o, grouplog.Renewed(e, o.Ctx.Expiry))
 		if changes {
 			b.applyEvent(o, e.GetGroupEvent(), shard)
 		}

@@ -12,6 +12,7 @@ import (
 // store appends the entries of a transfer that are new, and pushes each run of messages
 // to the members who are in the group at that point.
 func (b *branch) store(o *core.Output, f *storepb.Fanout) {
+	entries := renewed(f.GetEntries(), o.Ctx.Expiry)
 	before, mentions := b.log.Last, false
 	run := Push{Group: b.group}
 	endRun := func() {
@@ -22,16 +23,16 @@ func (b *branch) store(o *core.Output, f *storepb.Fanout) {
 	}
 	extendRun := func(i int) {
 		if run.Entries == nil {
-			run.Entries = f.GetEntries()[i : i+1 : i+1] // most runs have one entry, and need no list of their own
+			run.Entries = entries[i : i+1 : i+1] // most runs have one entry, and need no list of their own
 		} else {
-			run.Entries = append(run.Entries, f.GetEntries()[i])
+			run.Entries = append(run.Entries, entries[i])
 		}
 	}
 
-	if len(f.GetEntries()) == 0 {
+	if len(entries) == 0 {
 		b.log.SkipTo(o, o.Ctx.Era.Floor()) // a branch that a restore has skipped has caught up
 	}
-	for i, e := range f.GetEntries() {
+	for i, e := range entries {
 		if e.GetSeq() <= b.log.Last {
 			continue
 		}
@@ -79,6 +80,18 @@ func (b *branch) store(o *core.Output, f *storepb.Fanout) {
 	}
 
 	o.Effect(actor.Post{Shard: b.shardOf(b.group), Step: b.ackStep(f.GetShard())})
+}
+
+// renewed applies grouplog.Renewed to a list, which other branches may share.
+func renewed(shared []*storepb.Entry, expiry uint64) []*storepb.Entry {
+	entries := shared
+	for i, e := range shared {
+		if later := grouplog.Renewed(e, expiry); later != e {
+			entries = slices.Clone(entries)
+			entries[i] = later
+		}
+	}
+	return entries
 }
 
 // ackStep tells the group how much of the log the branch has, in one allocation.

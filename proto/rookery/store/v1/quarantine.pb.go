@@ -29,10 +29,6 @@ type QuarantineRow struct {
 	// The parked steps have the numbers from first up to, but without, next.
 	First uint64 `protobuf:"varint,1,opt,name=first,proto3" json:"first,omitempty"`
 	Next  uint64 `protobuf:"varint,2,opt,name=next,proto3" json:"next,omitempty"`
-	// bytes is their size.
-	Bytes uint64 `protobuf:"varint,3,opt,name=bytes,proto3" json:"bytes,omitempty"`
-	// dropped counts the steps that the full queue did not take.
-	Dropped uint64 `protobuf:"varint,4,opt,name=dropped,proto3" json:"dropped,omitempty"`
 	// owes_era is set if a restore has skipped the actor.
 	OwesEra       bool `protobuf:"varint,5,opt,name=owes_era,json=owesEra,proto3" json:"owes_era,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -83,20 +79,6 @@ func (x *QuarantineRow) GetNext() uint64 {
 	return 0
 }
 
-func (x *QuarantineRow) GetBytes() uint64 {
-	if x != nil {
-		return x.Bytes
-	}
-	return 0
-}
-
-func (x *QuarantineRow) GetDropped() uint64 {
-	if x != nil {
-		return x.Dropped
-	}
-	return 0
-}
-
 func (x *QuarantineRow) GetOwesEra() bool {
 	if x != nil {
 		return x.OwesEra
@@ -104,17 +86,74 @@ func (x *QuarantineRow) GetOwesEra() bool {
 	return false
 }
 
+// ReprieveRow keeps the messages that wait for a user from expiring during its quarantine, and for a time after it.
+// Its times are Unix milliseconds, without the lag of a gap in time.
+type ReprieveRow struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// since is when the quarantine began, less what was left of an earlier reprieve.
+	Since uint64 `protobuf:"varint,1,opt,name=since,proto3" json:"since,omitempty"`
+	// until is the end of the reprieve, or 0 during the quarantine.
+	Until         uint64 `protobuf:"varint,2,opt,name=until,proto3" json:"until,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReprieveRow) Reset() {
+	*x = ReprieveRow{}
+	mi := &file_rookery_store_v1_quarantine_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReprieveRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReprieveRow) ProtoMessage() {}
+
+func (x *ReprieveRow) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_quarantine_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReprieveRow.ProtoReflect.Descriptor instead.
+func (*ReprieveRow) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_quarantine_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *ReprieveRow) GetSince() uint64 {
+	if x != nil {
+		return x.Since
+	}
+	return 0
+}
+
+func (x *ReprieveRow) GetUntil() uint64 {
+	if x != nil {
+		return x.Until
+	}
+	return 0
+}
+
 var File_rookery_store_v1_quarantine_proto protoreflect.FileDescriptor
 
 const file_rookery_store_v1_quarantine_proto_rawDesc = "" +
 	"\n" +
-	"!rookery/store/v1/quarantine.proto\x12\x10rookery.store.v1\"\x8a\x01\n" +
+	"!rookery/store/v1/quarantine.proto\x12\x10rookery.store.v1\"v\n" +
 	"\rQuarantineRow\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\x04R\x05first\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\x04R\x04next\x12\x14\n" +
-	"\x05bytes\x18\x03 \x01(\x04R\x05bytes\x12\x18\n" +
-	"\adropped\x18\x04 \x01(\x04R\adropped\x12\x19\n" +
-	"\bowes_era\x18\x05 \x01(\bR\aowesEraJ\x04\b\x06\x10\aB>Z<github.com/rookery-im/rookery/proto/rookery/store/v1;storepbb\x06proto3"
+	"\x04next\x18\x02 \x01(\x04R\x04next\x12\x19\n" +
+	"\bowes_era\x18\x05 \x01(\bR\aowesEraJ\x04\b\x03\x10\x04J\x04\b\x04\x10\x05J\x04\b\x06\x10\aR\x05bytesR\adropped\"9\n" +
+	"\vReprieveRow\x12\x14\n" +
+	"\x05since\x18\x01 \x01(\x04R\x05since\x12\x14\n" +
+	"\x05until\x18\x02 \x01(\x04R\x05untilB>Z<github.com/rookery-im/rookery/proto/rookery/store/v1;storepbb\x06proto3"
 
 var (
 	file_rookery_store_v1_quarantine_proto_rawDescOnce sync.Once
@@ -128,9 +167,10 @@ func file_rookery_store_v1_quarantine_proto_rawDescGZIP() []byte {
 	return file_rookery_store_v1_quarantine_proto_rawDescData
 }
 
-var file_rookery_store_v1_quarantine_proto_msgTypes = make([]protoimpl.MessageInfo, 1)
+var file_rookery_store_v1_quarantine_proto_msgTypes = make([]protoimpl.MessageInfo, 2)
 var file_rookery_store_v1_quarantine_proto_goTypes = []any{
 	(*QuarantineRow)(nil), // 0: rookery.store.v1.QuarantineRow
+	(*ReprieveRow)(nil),   // 1: rookery.store.v1.ReprieveRow
 }
 var file_rookery_store_v1_quarantine_proto_depIdxs = []int32{
 	0, // [0:0] is the sub-list for method output_type
@@ -151,7 +191,7 @@ func file_rookery_store_v1_quarantine_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_store_v1_quarantine_proto_rawDesc), len(file_rookery_store_v1_quarantine_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   1,
+			NumMessages:   2,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
