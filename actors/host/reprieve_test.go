@@ -136,6 +136,26 @@ func TestMessagesOutlastTheQuarantineOfTheirGroup(t *testing.T) {
 	phones[1].expect("kept")
 }
 
+// After a message that came late, the next has a shorter life, so that a pass of the log would delete it.
+func TestReprieveCoversTheMiddleOfALog(t *testing.T) {
+	c := newChat(t, 100)
+	phones := c.team("alice", "bob2")
+	repair := c.damage(2, group.BranchID(team), mailbox.Head, nil, garbage)
+	c.must(phones[0].send("late"))
+	c.pass(10)
+	repair()
+	c.pass(0)
+	c.must(phones[0].send("next"))
+	c.rest()
+
+	repair = c.damage(2, "bob2", mailbox.Mailbox, nil, garbage)
+	c.pass(40)
+	repair()
+	c.pass(1)
+	connect(c, phones[1])
+	phones[1].expect("CREATED", "late", "next")
+}
+
 // A reprieve is a row and a record, which neither an older version, an invented name nor a deleted user may get.
 func TestWhoGetsNoReprieve(t *testing.T) {
 	c := newChat(t, 100)
