@@ -174,6 +174,44 @@ func TestStoreBelongsToOneAccount(t *testing.T) {
 	})
 }
 
+// A login replaces a connected device if all ten are connected. Nobody has asked for that device's chats to go.
+func TestReplacedWhileOnline(t *testing.T) {
+	t.Parallel()
+	cfg := newNode(t).person("hal")
+	cfg.ReplaceOldest = true
+	var devices []*client.Client
+	for range 11 {
+		c := open(t, cfg)
+		next[*client.Drained](t, c)
+		devices = append(devices, c)
+	}
+
+	stopsWith(t, devices[0], client.ErrUnlinked)
+	if s := devices[0].Status(); s.Erasures != 0 {
+		t.Errorf("%d erasures", s.Erasures)
+	}
+	hasReason(t, devices[0].Status().Err, client.ReasonDeviceLost)
+}
+
+// The server may replace a lost device before its owner logs it out.
+func TestLogoutOthersErasesAReplacedDevice(t *testing.T) {
+	t.Parallel()
+	cfg := newNode(t).person("ida")
+	store := leaveUnsent(t, cfg)
+	cfg.ReplaceOldest = true
+	for range 9 {
+		must(t, open(t, cfg).Close())
+	}
+	must(t, open(t, cfg).ChangePasswordAndLogoutOthers(t.Context(), cfg.Password, "another password"))
+
+	cfg.Store, cfg.Password = store, ""
+	lost := open(t, cfg)
+	stopsWith(t, lost, client.ErrUnlinked)
+	if s := lost.Status(); s.Erasures != 1 {
+		t.Errorf("%d erasures", s.Erasures)
+	}
+}
+
 func TestNothingStaysBehind(t *testing.T) {
 	t.Parallel()
 	n := newNode(t)

@@ -253,7 +253,7 @@ paths:
               properties:
                 old: { $ref: "#/components/schemas/Password" }
                 new: { $ref: "#/components/schemas/NewPassword" }
-                logoutOthers: { type: boolean, description: Unlinks all other devices. Their sessions have ended when the answer comes. }
+                logoutOthers: { type: boolean, description: Unlinks all other devices and the evicted ones. Their sessions have ended when the answer comes. }
       responses:
         "204": { description: Changed. }
         "400": { $ref: "#/components/responses/InvalidArgument" }
@@ -452,6 +452,21 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such device.", $ref: "#/components/responses/NotFound" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/evicted-devices:
+    delete:
+      tags: [devices]
+      operationId: unlinkEvictedDevices
+      summary: Make your evicted devices erase their chats
+      description: >-
+        The devices that the server has unlinked for absence or `replaceOldest` then get `device_unlinked` in place of `device_lost`.
+      responses:
+        "204": { description: "Done, even if there were none." }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }

@@ -189,6 +189,7 @@ func (w *walk) answers(t *testing.T) {
 	w.ask(t, 200, "GET /v1/messages", first, "") // the device event
 	w.ask(t, 204, "DELETE /v1/devices/1", second, "")
 	w.ask(t, 401, "GET /v1/devices", first, "")
+	w.ask(t, 204, "DELETE /v1/evicted-devices", second, "")
 	w.ask(t, 204, "PUT /v1/users/carol/password", second, fmt.Sprintf(`{"old":%q,"new":"another password"}`, password))
 	w.ask(t, 204, "DELETE /v1/users/carol", second, `{"password":"another password"}`)
 	w.ask(t, 101, "GET /v1/ws", "", "", handshake...)
@@ -226,6 +227,7 @@ func (w *walk) refusals(t *testing.T) {
 		{403, "DELETE /v1/users/bob/blocks/alice", w.alice, ""},
 		{400, "DELETE /v1/devices/x", w.alice, ""},
 		{404, "DELETE /v1/devices/77", w.alice, ""},
+		{400, "DELETE /v1/evicted-devices?device=1", w.alice, ""},
 		{400, "PATCH /v1/devices/1", w.alice, `{"name":""}`},
 		{400, "PATCH /v1/devices/1", w.alice, `{"name":"` + strings.Repeat("ü", 33) + `"}`},
 		{404, "PATCH /v1/devices/77", w.alice, `{"name":"x"}`},

@@ -161,14 +161,15 @@ func (ds *devices) heldByAny(it *item) bool {
 	return slices.ContainsFunc(ds.list, func(d *device) bool { return d.start < it.seq && d.heldAck >= it.seq && ds.delivers(d, it) })
 }
 
-// unlinkOthers unlinks every device but keep, which may be 0. It returns the sessions that
-// must close, with those of devices that were unlinked before. It needs space in the outbox.
+// unlinkOthers unlinks every device but keep, which may be 0, and the evicted devices too. It returns the
+// sessions that must close, with those of devices that were unlinked before. It needs space in the outbox.
 func (ds *devices) unlinkOthers(keep uint32) []actor.Attachment {
 	ds.u.acks.applyHeld()
 	wasOnline := ds.online()
 	for _, n := range ds.others(keep) {
-		ds.unlink(ds.get(n))
+		ds.unlink(ds.get(n), closeUnlinked)
 	}
+	ds.forgetEvicted()
 	presenceOf(ds.u).noteOffline(wasOnline)
 	ds.u.schedule()
 	return slices.DeleteFunc(slices.Clone(ds.u.sessions.ending), func(a actor.Attachment) bool { return a.Device == keep })
@@ -179,11 +180,11 @@ func (ds *devices) event(e *storepb.DeviceEvent) *storepb.Entry {
 }
 
 // unlink removes a device and the entries that waited only for it. It returns the sessions
-// that must close.
-func (ds *devices) unlink(d *device) []actor.Attachment {
+// that must close, which get the close code.
+func (ds *devices) unlink(d *device, code uint32) []actor.Attachment {
 	ds.u.convs.loadFor(ds.u.index.items)
 	ds.list = slices.DeleteFunc(ds.list, func(x *device) bool { return x == d })
-	ds.end(d, "this device was unlinked")
+	ds.end(d, code, "this device was unlinked")
 	ds.dropUnwanted(ds.u.acks.keepAcks())
 	if len(ds.list) > 0 {
 		ds.u.index.append(ds.event(&storepb.DeviceEvent{Unlinked: []uint32{d.number()}}), 0, nil)
@@ -209,9 +210,9 @@ func (ds *devices) dropUnwanted(peers []string) {
 }
 
 // end closes the sessions of an unlinked device, and deletes its rows.
-func (ds *devices) end(d *device, why string) {
+func (ds *devices) end(d *device, code uint32, why string) {
 	for _, a := range [...]actor.Attachment{d.att, d.next} {
-		ds.u.sessions.kick(a, closeUnlinked, why)
+		ds.u.sessions.kick(a, code, why)
 	}
 	ds.u.polls.wake(func(p actor.Attachment) bool { return p.Device == d.number() })
 	for _, kind := range []mailbox.Kind{mailbox.Device, mailbox.Cursor, mailbox.Seen} {

@@ -2,6 +2,7 @@ package user
 
 import (
 	"crypto/sha256"
+	"encoding/binary"
 	"slices"
 	"testing"
 	"time"
@@ -23,7 +24,7 @@ func newEmptyHome(t *testing.T) *home {
 }
 
 func refreshHashOf(device uint32) []byte {
-	sum := sha256.Sum256([]byte{byte(device)})
+	sum := sha256.Sum256(binary.BigEndian.AppendUint32(nil, device))
 	return sum[:]
 }
 
@@ -121,6 +122,56 @@ func TestEvictedDeviceLearnsTheCause(t *testing.T) {
 
 	h.run("delete bob/3", "register bob")
 	h.expectRefusal(askingWhy(1), fault.ReasonDeviceUnlinked)
+}
+
+// The server may evict a lost device before its owner unlinks it. The owner must still be able to erase its chats.
+func TestOwnerUnlinksEvictedDevices(t *testing.T) {
+	password := func(old string, logoutOthers bool) *nodepb.Ask {
+		return &nodepb.Ask{Body: &nodepb.Ask_SetPassword{SetPassword: &nodepb.SetPassword{Old: old, New: "pw", LogoutOthers: logoutOthers}}}
+	}
+	unlinkEvicted := func() *nodepb.Ask {
+		return &nodepb.Ask{Body: &nodepb.Ask_UnlinkDevice{UnlinkDevice: &nodepb.UnlinkDevice{}}}
+	}
+	for name, c := range map[string]struct {
+		by   uint32
+		ask  *nodepb.Ask
+		want string
+	}{
+		"logoutOthers":             {2, password("pw", true), fault.ReasonDeviceUnlinked},
+		"unlinkEvicted":            {2, unlinkEvicted(), fault.ReasonDeviceUnlinked},
+		"only a new password":      {2, password("pw", false), fault.ReasonDeviceLost},
+		"a wrong password":         {2, password("wrong", true), fault.ReasonDeviceLost},
+		"an evicted device's call": {1, unlinkEvicted(), fault.ReasonDeviceLost},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := newEmptyHome(t)
+			h.logIn(true)
+			h.logIn(true)
+			h.clock(overAMonth)
+			h.expectDevices(2)
+
+			h.call(c.by, c.ask)
+			h.run("restart")
+			h.expectRefusal(askingWhy(1), c.want)
+			h.expectDevices(2)
+
+			// A device that is evicted later keeps its chats.
+			h.logIn(true)
+			h.clock(2 * overAMonth)
+			h.expectDevices(3)
+			h.expectRefusal(askingWhy(2), fault.ReasonDeviceLost)
+		})
+	}
+}
+
+// Someone who logs in daily in a private window evicts a device each day.
+func TestEvictedDeviceOutlastsAYearOfLogins(t *testing.T) {
+	h := newEmptyHome(t)
+	h.unchecked = true
+	for range 365 {
+		h.logIn(false)
+	}
+	h.expectRefusal(askingWhy(1), fault.ReasonDeviceLost)
 }
 
 func TestEvictedDevicesAreBounded(t *testing.T) {

@@ -13,8 +13,9 @@ import (
 const (
 	closeUnavailable = 1013
 
-	closeReplaced = 4102
-	closeUnlinked = 4103
+	closeUnauthenticated = 4101 // the client asks for a token, and the refusal says what has happened
+	closeReplaced        = 4102
+	closeUnlinked        = 4103 // the client erases its chats
 )
 
 // sessions begins and ends the sessions of devices, and so owns device.att and device.next.

@@ -84,7 +84,7 @@ func (d *loginFlow) changePassword(ctx context.Context, a account, sdk *client.C
 		return &loginError{"that is not the password of " + a.User + "; nothing has changed", err}
 	}
 	if err == nil {
-		d.say("The password has changed, and your other devices are logged out.")
+		d.say("The password has changed, and your other devices are logged out. Each erases its chats when it next connects, even if the server had already logged it out.")
 	}
 	return err
 }

@@ -244,8 +244,12 @@ func (r *reattacher) resumed(s *session, m *nodepb.Attached) {
 		r.g.close(s, CloseUnavailable, "this device's keys have changed; reconnect")
 		return
 	case f == nil:
-	case f.GetCode() == string(fault.Unauthenticated), fault.IsQuarantined(f):
-		r.g.close(s, closeOf(f), f.GetMessage())
+	case f.GetCode() == string(fault.Unauthenticated):
+		// CloseUnlinked would erase the chats of a device that a login has only replaced.
+		r.g.close(s, CloseUnauthenticated, f.GetMessage())
+		return
+	case fault.IsQuarantined(f):
+		r.g.close(s, CloseUnavailable, f.GetMessage())
 		return
 	case f.GetRetryable():
 		s.attachState = detached

@@ -124,7 +124,7 @@ func TestDetachedSession(t *testing.T) {
 	s.g.Flush()
 	s.expect("alice: attach 1 acked 3 resumes 5")
 	s.reply(&nodepb.Attached{Tag: s.lastAttach(), Error: fault.New(fault.Unauthenticated, "", "unlinked")})
-	s.expect("close 4103 unlinked")
+	s.expect("close 4101 unlinked") // only the answer to its refresh token says whether the device must erase its chats
 }
 
 // The new leader may have unlinked the device, so a send waits until the session has attached again.

@@ -5,6 +5,7 @@ import { randomUUID } from "node:crypto";
 import { readFile, rename, rm } from "node:fs/promises";
 import { after, test } from "node:test";
 import type { FrameLocator, Page } from "playwright-core";
+import { Client } from "../client/src/index.js";
 import { AppPage } from "./app-page.js";
 import { startBrowser, watchForProblems } from "./browser.js";
 import { startSite } from "./element-site.js";
@@ -465,6 +466,31 @@ scenario("a device that the server has replaced keeps its history, but not for t
   await open(page, { user: "max", conversation: "bob" });
   await shows(chat, "who are you?");
   assert.equal(await chat.getByText("hello", { exact: true }).count(), 0);
+});
+
+scenario("a device that is replaced while it is online keeps its history, and waits for the user", "ivo", async (page, chat) => {
+  await open(page, { user: "ivo", conversation: "bob" });
+  await say(chat, "hello");
+  await until("the message to be stored", async () => (await stored("ivo", "bob")).length);
+
+  // A login replaces a connected device only if all are connected.
+  const others: Client[] = [];
+  try {
+    for (let i = 0; i < 10; i++) {
+      const other = await Client.open({ url: site.node.url, credentials: await api("POST", "/users/ivo/devices", { replaceOldest: true }), logger: false });
+      others.push(other);
+      await until("the device to connect", () => other.state.status === "online");
+    }
+    await chat.getByText("Your chats are kept.").waitFor();
+    assert.equal(links("ivo"), 1);
+  } finally {
+    await Promise.all(others.map((other) => other.close()));
+  }
+
+  await page.route(/\/v1\/conversations(\?|\/[^/]+\/messages)/, (route) => route.abort());
+  await chat.getByRole("button", { name: "Try again" }).click();
+  await until("a new device", () => links("ivo") === 2);
+  await shows(chat, "hello");
 });
 
 scenario("the name's next owner inherits neither a draft nor an unsent message", "uma", async (page, chat) => {

@@ -58,6 +58,11 @@ export class Account {
     await this.#login.json("DELETE", `/v1/devices/${checkCount("device", device)}`);
   }
 
+  /** Makes all devices that the server has unlinked for absence or `replaceOldest` erase their chats when they next connect. */
+  async unlinkEvicted(): Promise<void> {
+    await this.#login.json("DELETE", "/v1/evicted-devices");
+  }
+
   /** Sets where this device gets notifications. Call it at every start, because tokens change. */
   async setPushTarget(target: PushTarget): Promise<void> {
     await this.#login.json("PUT", "/v1/push", target);

@@ -116,14 +116,21 @@ async function enter(owner: Host, start: () => Promise<void>): Promise<void> {
   owner.emit("ready", { user: client().user, device: client().device });
 }
 
-/** A device that was unlinked since the last visit is replaced at once. Any other waits for the user, or browsers could replace each other without end. */
+/**
+ * A device that was unlinked since the last visit is replaced at once, and so is one that the server lost while it was not connected.
+ * Any other waits for the user, or browsers could replace each other without end.
+ */
 function followConnection(owner: Host, device: "stored" | "new"): void {
   let replace = device === "stored";
+  let wasOnline = false;
+  let endedByServer = false;
   client().on("error", ({ error }) => owner.report(error));
   connection.subscribe(({ status, error }) => {
+    if (wasOnline) endedByServer = error?.code === "unauthenticated";
+    wasOnline = status === "online";
     if (status === "online") replace = false;
     if (status !== "closed" || !error || leaving) return;
-    if (error.reason === "device_lost") return owner.restart();
+    if (error.reason === "device_lost" && !endedByServer) return owner.restart();
     if (error.code !== "unauthenticated" || mayBeLifted(error)) return stop(owner, error);
     if (replace) return owner.restart();
     closeDialogs();

@@ -12,13 +12,20 @@ import { closeDialog, confirm, Dialog, showDialog } from "../../ui/Dialog";
 import { Icon, IconButton } from "../../ui/Icon";
 import { Panel } from "../../ui/Panel";
 import { attempt, toast } from "../../ui/toast";
-import { Check, Field, Form, LongList, Pending, useLoad } from "../parts";
+import { ActionRow, Check, Field, Form, LongList, Pending, useLoad } from "../parts";
 
 function unlinkWarning(device: number): string {
   const warning = `${t("A device that is logged out erases its chats.")} ${t("To see first what only it has, log out there.")}`;
   const transfer = receivings.get(device);
   const lacking = transfer && (!transfer.finished || transfer.incomplete);
   return lacking ? `${t("A part of your chat history has not arrived. Keep your other device.")} ${warning}` : warning;
+}
+
+async function unlinkEvicted(): Promise<void> {
+  const warning = t("Every device that the server has logged out will erase its chats. To keep the chats of a device, log in on it first.");
+  if (!(await confirm(t("Erase chats on logged-out devices"), warning, t("Delete")))) return;
+  await client().account.unlinkEvicted();
+  toast(t("The devices will erase their chats when they next connect."));
 }
 
 export function Devices() {
@@ -55,6 +62,7 @@ export function Devices() {
           </li>
         )}
       />
+      <ActionRow icon="trash" label={t("Erase chats on logged-out devices")} hint={t("For a lost device that is not in this list")} run={() => attempt(unlinkEvicted())} />
       <p class="hint note">{t("To link another device, log in on it. You can have up to 10.")}</p>
     </Panel>
   );
@@ -95,7 +103,7 @@ export function Password() {
         <Field label={t("New password")} name="new" type="password" autocomplete="new-password" required minLength={8} maxBytes={256} />
         <Field label={t("New password again")} name="again" type="password" autocomplete="new-password" required />
         <Check label={t("Log out my other devices")} name="others" />
-        <p class="hint">{t("A device that is logged out erases its chats.")}</p>
+        <p class="hint">{t("A device that is logged out erases its chats.")} {t("So do devices that the server has already logged out.")}</p>
       </Form>
     </Dialog>
   );
