@@ -29,7 +29,8 @@ const (
 )
 
 // EvictedDevices is how many of the devices that the server has unlinked by itself an account remembers.
-const EvictedDevices = 100
+// A forgotten device erases its chats, so the number covers years of daily logins. Each costs 8 bytes.
+const EvictedDevices = 1000
 
 // Accounts.
 const (

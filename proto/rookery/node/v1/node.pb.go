@@ -2819,6 +2819,8 @@ func (x *RenameDevice) GetName() string {
 	return ""
 }
 
+// UnlinkDevice unlinks a device. Without a number, it makes the devices that the server has evicted
+// count as unlinked by their owner. An older node answers that with not_found.
 type UnlinkDevice struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Device        uint32                 `protobuf:"varint,1,opt,name=device,proto3" json:"device,omitempty"`
