@@ -130,7 +130,7 @@ func TestOwnerUnlinksEvictedDevices(t *testing.T) {
 		return &nodepb.Ask{Body: &nodepb.Ask_SetPassword{SetPassword: &nodepb.SetPassword{Old: old, New: "pw", LogoutOthers: logoutOthers}}}
 	}
 	unlinkEvicted := func() *nodepb.Ask {
-		return &nodepb.Ask{Body: &nodepb.Ask_UnlinkDevice{UnlinkDevice: &nodepb.UnlinkDevice{}}}
+		return &nodepb.Ask{Body: &nodepb.Ask_UnlinkDevice{UnlinkDevice: &nodepb.UnlinkDevice{Evicted: true}}}
 	}
 	for name, c := range map[string]struct {
 		by   uint32

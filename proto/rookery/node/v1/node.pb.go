@@ -2819,11 +2819,12 @@ func (x *RenameDevice) GetName() string {
 	return ""
 }
 
-// UnlinkDevice unlinks a device. Without a number, it makes the devices that the server has evicted
-// count as unlinked by their owner. An older node answers that with not_found.
 type UnlinkDevice struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Device        uint32                 `protobuf:"varint,1,opt,name=device,proto3" json:"device,omitempty"`
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Device uint32                 `protobuf:"varint,1,opt,name=device,proto3" json:"device,omitempty"`
+	// evicted, in place of device, makes the devices that the server has evicted count as unlinked
+	// by their owner. A node below feature level 13 ignores the field, and answers not_found.
+	Evicted       bool `protobuf:"varint,2,opt,name=evicted,proto3" json:"evicted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2863,6 +2864,13 @@ func (x *UnlinkDevice) GetDevice() uint32 {
 		return x.Device
 	}
 	return 0
+}
+
+func (x *UnlinkDevice) GetEvicted() bool {
+	if x != nil {
+		return x.Evicted
+	}
+	return false
 }
 
 type GetProfile struct {
@@ -8924,9 +8932,10 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"GetDevices\":\n" +
 	"\fRenameDevice\x12\x16\n" +
 	"\x06device\x18\x01 \x01(\rR\x06device\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\"&\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\"@\n" +
 	"\fUnlinkDevice\x12\x16\n" +
-	"\x06device\x18\x01 \x01(\rR\x06device\"\f\n" +
+	"\x06device\x18\x01 \x01(\rR\x06device\x12\x18\n" +
+	"\aevicted\x18\x02 \x01(\bR\aevicted\"\f\n" +
 	"\n" +
 	"GetProfile\"\xc2\x03\n" +
 	"\fPatchProfile\x12\x17\n" +

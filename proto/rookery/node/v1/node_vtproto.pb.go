@@ -4018,6 +4018,16 @@ func (m *UnlinkDevice) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.Evicted {
+		i--
+		if m.Evicted {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x10
+	}
 	if m.Device != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Device))
 		i--
@@ -12437,6 +12447,9 @@ func (m *UnlinkDevice) SizeVT() (n int) {
 	_ = l
 	if m.Device != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.Device))
+	}
+	if m.Evicted {
+		n += 2
 	}
 	n += len(m.unknownFields)
 	return n
@@ -21813,6 +21826,26 @@ func (m *UnlinkDevice) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 2:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Evicted", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Evicted = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
