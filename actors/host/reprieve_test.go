@@ -17,8 +17,8 @@ import (
 const oneDay = 24 * time.Hour
 
 // pass lets days go by, and then the time in which a log deletes what has expired.
-func (c *chat) pass(days time.Duration) {
-	c.jump(days * oneDay)
+func (c *chat) pass(days int) {
+	c.jump(time.Duration(days) * oneDay)
 	c.jump(20 * time.Minute)
 }
 
