@@ -317,6 +317,7 @@ marketplace:
 
 .PHONY: web-browser-test
 web-browser-test: build marketplace web-wasm web/node_modules ## the web app in Chromium, as the binary serves it (on Linux, needs iproute2, coturn and user namespaces)
+	.ci/released >/dev/null # builds the last release, which the tests could not do without a network
 	cd web && $(ONLY_LOOPBACK) node --import tsx --test --test-concurrency=2 --test-reporter=spec $(WEB_TEST_FLAGS) test/*.test.ts
 
 .PHONY: other-browsers

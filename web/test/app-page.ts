@@ -63,6 +63,13 @@ export class AppPage {
     return app;
   }
 
+  /** Opens the app in another tab of the same browser, and waits for the list of chats. */
+  async newTab(): Promise<AppPage> {
+    const tab = new AppPage(await this.page.context().newPage(), this.url, this.problems);
+    await tab.enter();
+    return tab;
+  }
+
   close(): Promise<void> {
     return this.page.context().close();
   }

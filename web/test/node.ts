@@ -24,8 +24,8 @@ export interface TestNode {
   kill(): Promise<void>;
   /** Sends SIGSTOP, so that the node keeps its connections and answers nothing. */
   freeze(): void;
-  /** Starts the node again, with the same addresses and data. */
-  start(): Promise<void>;
+  /** Starts the node again, with the same addresses and data. Another program upgrades it. */
+  start(nextProgram?: string): Promise<void>;
   /** Makes a backup. The returned function kills the node, and replaces its data with that backup. */
   backUp(): Promise<() => Promise<void>>;
   /** Kills the node and removes its data. */
@@ -92,7 +92,8 @@ export async function startNode({ args = [], program = binary, ...given }: { arg
     adminUrl: `http://${admin}`,
     data: join(data, "node"),
     log: () => log,
-    async start() {
+    async start(nextProgram = program) {
+      program = nextProgram;
       child = spawn(program, ["serve", "--data", join(data, "node"), "--listen", listen, "--admin", admin, ...args], { stdio: ["ignore", "pipe", "pipe"] });
       for (const stream of [child.stdout, child.stderr]) stream?.on("data", (text: Buffer) => (log += text.toString()));
       await until("the node to be ready", async () => {

@@ -4,6 +4,7 @@ import type { CipherPort } from "./encryption.js";
 import { errorOf, problemOf, RookeryError, type Problem } from "./errors.js";
 import { newId } from "./ids.js";
 import type { Op, Request, Result } from "./machine.js";
+import { tabVersion } from "./tab-lock.js";
 
 const finishedKept = 256;
 
@@ -11,6 +12,9 @@ const finishedKept = 256;
 export interface CipherCall {
   type: "cipher";
   id: string;
+  /** An unknown request stops a machine. So an older tab leaves the call alone, until the caller takes over. */
+  versioned?: { version: number; request: Request };
+  /** A tab of release 0.8 sends this in place of `versioned`. */
   request?: Request;
 }
 
@@ -44,7 +48,7 @@ export class CipherCaller implements CipherPort {
     signal?.addEventListener("abort", cancel);
     const { result, error } = await new Promise<CipherReply>((resolve) => {
       this.#pending.set(id, { request, resolve });
-      this.#post({ type: "cipher", id, request });
+      this.#ask(id, request);
     });
     signal?.removeEventListener("abort", cancel);
     check();
@@ -60,7 +64,11 @@ export class CipherCaller implements CipherPort {
   /** A machine has started, which may not have heard of the pending calls. */
   started(): void {
     this.enabled = true;
-    for (const [id, { request }] of this.#pending) this.#post({ type: "cipher", id, request });
+    for (const [id, { request }] of this.#pending) this.#ask(id, request);
+  }
+
+  #ask(id: string, request: Request): void {
+    this.#post({ type: "cipher", id, versioned: { version: tabVersion, request } });
   }
 
   #cancel(id: string): void {
@@ -79,7 +87,9 @@ export class CipherCallee {
     this.#reply = reply;
   }
 
-  async serve(run: (request: Request, signal: AbortSignal) => Promise<unknown>, { id, request }: CipherCall): Promise<void> {
+  async serve(run: (request: Request, signal: AbortSignal) => Promise<unknown>, call: CipherCall): Promise<void> {
+    const { id, request, version = 0 } = { ...call, ...call.versioned };
+    if (version > tabVersion) return;
     if (!request) return this.#running.get(id)?.abort();
     if (this.#running.has(id) || this.#finished.includes(id)) return;
     const controller = new AbortController();

@@ -1,5 +1,11 @@
 // Web Locks that a suspended tab cannot keep. The holder answers on a channel, and a visible tab takes the lock of one that is silent.
 
+/**
+ * Raise this when a tab needs something of the connected tab that the last release lacks, such as a request to the encryption.
+ * A holder does not answer the questions of a higher version, so the newer tab takes over.
+ */
+export const tabVersion = 2;
+
 const askEveryMs = 1000;
 /** Questions are counted instead of time, because the asking tab may be suspended too. */
 const mostUnanswered = 4;
@@ -14,13 +20,16 @@ export function tabLock(name: string, lost?: () => void, signal?: AbortSignal): 
     const waiting = new AbortController();
     let unanswered = 0;
     channel.onmessage = ({ data }) => {
-      if (data === "here") unanswered = 0;
+      if (data === `here ${tabVersion}`) unanswered = 0;
     };
 
     const hold = (): Promise<void> => {
       clearInterval(asking);
       unanswered = 0;
-      channel.onmessage = ({ data }) => data === "who" && channel.postMessage("here");
+      channel.onmessage = ({ data }) => {
+        if (data === "who") channel.postMessage("here"); // release 0.8 asks without a version
+        if (typeof data === "number" && data <= tabVersion) channel.postMessage(`here ${data}`);
+      };
       granted(release);
       return released;
     };
@@ -32,7 +41,7 @@ export function tabLock(name: string, lost?: () => void, signal?: AbortSignal): 
     const ask = async (): Promise<void> => {
       if (signal?.aborted) return end(signal.reason as Error);
       if (typeof document !== "undefined" && document.hidden) return;
-      channel.postMessage("who");
+      channel.postMessage(tabVersion);
       if (++unanswered <= mostUnanswered || waiting.signal.aborted) return;
       waiting.abort();
       await navigator.locks.request(name, { steal: true }, hold);
