@@ -45,7 +45,7 @@ func TestCalls(t *testing.T) {
 		{"GET", "/v1/devices", ``, nil, []string{linked}, 200,
 			`{"devices":[{"device":1,"name":"phone","linkedAt":"1970-01-01T00:00:01Z","current":true},{"device":2,"linkedAt":"1970-01-01T00:00:02Z"}],"firstDevice":1}`},
 		{"DELETE", "/v1/devices/2", ``, nil, []string{`{"user":"alice","asker":"alice","device":1,"unlinkDevice":{"device":2}}`}, 204, ``},
-		{"DELETE", "/v1/evicted-devices", ``, nil, []string{`{"user":"alice","asker":"alice","device":1,"unlinkDevice":{}}`}, 204, ``},
+		{"DELETE", "/v1/evicted-devices", ``, nil, []string{`{"user":"alice","asker":"alice","device":1,"unlinkDevice":{"evicted":true}}`}, 204, ``},
 
 		{"POST", "/v1/messages", `{"id":"` + idText + `","to":{"user":"carol"},"payload":"aGVsbG8="}`, nil,
 			[]string{linked, `{"user":"carol","asker":"alice","device":1,"send":{"origin":{"user":"alice","device":1},"to":"carol","after":"99","id":"AZNbPm8sek6dGyw9Tl9qew==","kind":1,"payload":"aGVsbG8=","others":[2],"copy":true}}`},
