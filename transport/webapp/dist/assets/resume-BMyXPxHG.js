@@ -1,1 +1,0 @@
-import{DeleteAccount as e}from"./account-B-HV5NcP.js";import{jr as i,qn as r}from"./main-DJyJgDl-.js";import{n,t}from"./provider-Bp65h9yC.js";async function a(a){let o=n();o?.attempt?.purpose===`delete`&&r(i(e,{issuerToken:(await t(a,o)).issuerToken}))}export{a as resume};
