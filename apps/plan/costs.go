@@ -17,21 +17,21 @@ import (
 // measured has each scenario's costs on one node and on three. Their ratio scales the result of a
 // one-node benchmark.
 var measured = map[string]struct{ one, three delivery }{
-	"phones": {one: delivery{456, 4280}, three: delivery{2156, 22741}},
-	"pairs":  {one: delivery{26, 730}, three: delivery{48, 2306}},
+	"phones": {one: delivery{464, 4251}, three: delivery{2194, 27548}},
+	"pairs":  {one: delivery{19, 615}, three: delivery{45, 2056}},
 }
 
 const (
 	// A delivery with its share of the visits and pushes, from `rookery bench peak` on three nodes.
-	peakMicros, peakWrittenBytes = 3504, 31947
+	peakMicros, peakWrittenBytes = 2384, 32211
 	// Memory in that run: of an empty node, and of the traffic for each delivery a second.
-	emptyNodeBytes, trafficMemoryBytes = 45656747, 2235912
+	emptyNodeBytes, trafficMemoryBytes = 47856299, 2046363
 	// The CPU of a visit with TLS and of a heartbeat, from the cost phases of a smaller run.
-	visitMicros, heartbeatMicros = 5278, 82
+	visitMicros, heartbeatMicros = 4968, 74
 	// The most memory of a session with TLS 1.3, from `rookery bench browsers`, and that of its socket, from `rookery bench idle`.
-	processSessionBytes, kernelSessionBytes = 2047, 3144
+	processSessionBytes, kernelSessionBytes = 2047, 2871
 	// What a waiting message takes on one replica, from `rookery bench waiting`. Its bytes in the log stand for its row.
-	waitingRowBytes, waitingMemoryBytes = 253, 19
+	waitingRowBytes, waitingMemoryBytes = 244, 48
 	// The targets of `rookery bench history`: bytes besides the payload, and the factor on CPU.
 	historyRowBytes, historyCPU = 200, 1.3
 	// What a user with 12 contacts and two groups takes in one replica's row cache, and the default of row-cache.
