@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -21,14 +22,16 @@ import (
 // beside it. The file holds the device's token, so only its owner may read it (on
 // Windows it inherits the folder's permissions); protect backups likewise. A copy is
 // not a usable backup of a device: two copies displace each other, and an old copy
-// resends old messages.
+// resends old messages. A hard link becomes such a copy at the next compaction.
 type FileStore struct {
 	// immutable
 	path string
 	lock *os.File
 
 	mu     sync.Mutex
-	file   *os.File // nil after a failed compaction
+	file   *os.File // locked too, against its other names; nil after a failed compaction
+	mark   func(descriptor uintptr) (unmark func())
+	unmark func() // set while file is marked
 	closed bool
 	table  map[string][]byte
 	live   int64 // bytes of the table's keys and values
@@ -40,6 +43,13 @@ type FileStore struct {
 const (
 	compactAbove = 256 << 10 // bytes; a smaller file is left alone
 	compactTimes = 4         // compact when the file is this many times the live data
+)
+
+// Windows locks single bytes, and keeps other programs from reading them. So the lock of the
+// store's file lies beyond any data.
+const (
+	nameLockByte = 0
+	fileLockByte = 1 << 62
 )
 
 // OpenFileStore opens the file, or creates it with mode 0600. It returns
@@ -58,18 +68,21 @@ func openFileStore(path string) (_ *FileStore, err error) {
 		return nil, err
 	}
 	s := &FileStore{path: path, table: map[string][]byte{}}
-	if s.lock, err = lockFile(path + ".lock"); err != nil {
+	if s.lock, err = lockFile(path+".lock", os.O_CREATE, nameLockByte); err != nil {
 		return nil, err
 	}
 	defer func() {
 		if err != nil {
-			err = errors.Join(err, unlockFile(s.lock))
+			err = errors.Join(err, s.closeFile(), unlockFile(s.lock, nameLockByte))
 		}
 	}()
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
 		if err := atomicfile.Write(path, journal.Begin(nil)); err != nil {
 			return nil, err
 		}
+	}
+	if err := s.openFile(); err != nil {
+		return nil, err
 	}
 	if err := s.recover(); err != nil {
 		return nil, err
@@ -114,13 +127,45 @@ func absolute(path string) (string, error) {
 	return dir + "/" + path, err
 }
 
-// LockDescriptor returns the descriptor that holds the store's lock until Close. A process that
+// LockDescriptor returns the descriptor that locks the store's name until Close. A process that
 // forks without exec must close it in the child, which would otherwise keep the lock.
 func (s *FileStore) LockDescriptor() uintptr { return s.lock.Fd() }
 
+// MarkFile passes mark the descriptor that locks the store's file, now and after each compaction.
+// The store calls unmark before it closes that descriptor. A forked child must close the marked
+// descriptor, as it must close LockDescriptor.
+func (s *FileStore) MarkFile(mark func(descriptor uintptr) (unmark func())) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.mark = mark
+	if s.file != nil {
+		s.unmark = mark(s.file.Fd())
+	}
+}
+
+func (s *FileStore) openFile() (err error) {
+	s.file, err = lockFile(s.path, 0, fileLockByte) // Windows cannot truncate with O_APPEND
+	if err == nil && s.mark != nil {
+		s.unmark = s.mark(s.file.Fd())
+	}
+	return err
+}
+
+func (s *FileStore) closeFile() error {
+	if s.file == nil {
+		return nil
+	}
+	if s.unmark != nil {
+		s.unmark()
+	}
+	f := s.file
+	s.file, s.unmark = nil, nil
+	return unlockFile(f, fileLockByte)
+}
+
 // recover reads the journal and cuts off a torn end.
 func (s *FileStore) recover() error {
-	data, err := os.ReadFile(s.path)
+	data, err := io.ReadAll(s.file) // on SMB, the lock refuses any other descriptor
 	if err != nil {
 		return err
 	}
@@ -128,22 +173,13 @@ func (s *FileStore) recover() error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrStoreDamaged, err)
 	}
-	f, err := os.OpenFile(s.path, os.O_RDWR, 0) // Windows cannot truncate with O_APPEND
-	if err != nil {
+	if err := s.file.Truncate(end); err != nil {
 		return err
 	}
 	// The data just read may be only in the page cache. Sync it before relying on
 	// it.
-	err = f.Truncate(end)
-	if err == nil {
-		err = f.Sync()
-	}
-	if err != nil {
-		f.Close()
-		return err
-	}
-	s.file, s.size, s.synced = f, end, end
-	return nil
+	s.size, s.synced = end, end
+	return s.file.Sync()
 }
 
 func (s *FileStore) put(key string, value []byte) {
@@ -262,13 +298,12 @@ func (s *FileStore) compactLocked() error {
 		all.Add(r.Key, r.Value)
 	}
 	data := journal.Begin(&all)
-	err := s.file.Close() // Windows cannot replace an open file
-	s.file = nil
+	err := s.closeFile() // Windows cannot replace an open file
 	if err == nil {
 		err = atomicfile.Write(s.path, data)
 	}
 	if err == nil {
-		s.file, err = os.OpenFile(s.path, os.O_RDWR, 0)
+		err = s.openFile()
 	}
 	if err != nil {
 		s.broken = fmt.Errorf("compact: %w", err)
@@ -278,7 +313,7 @@ func (s *FileStore) compactLocked() error {
 	return nil
 }
 
-// Close marks the file as cleanly closed, closes it and releases the lock.
+// Close marks the file as cleanly closed, closes it and releases the locks.
 func (s *FileStore) Close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -293,9 +328,6 @@ func (s *FileStore) Close() error {
 			err = s.appendLocked(journal.Batch{Synced: s.synced})
 		}
 	}
-	if s.file != nil {
-		err = errors.Join(err, s.file.Close())
-	}
 	s.closed = true
-	return errors.Join(err, unlockFile(s.lock))
+	return errors.Join(err, s.closeFile(), unlockFile(s.lock, nameLockByte))
 }

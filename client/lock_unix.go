@@ -8,10 +8,10 @@ import (
 	"syscall"
 )
 
-// lockFile takes a store's lock, or returns ErrStoreLocked. The kernel releases the
+// lockFile opens and locks a file, or returns ErrStoreLocked. The kernel releases the
 // lock when the process ends.
-func lockFile(path string) (*os.File, error) {
-	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
+func lockFile(path string, flag int, _ int64) (*os.File, error) {
+	f, err := os.OpenFile(path, os.O_RDWR|flag, 0o600)
 	if err != nil {
 		return nil, err
 	}
@@ -27,6 +27,6 @@ func lockFile(path string) (*os.File, error) {
 
 // unlockFile releases the lock explicitly. A child process that is being started
 // holds a copy of the descriptor until it execs, so closing is not enough.
-func unlockFile(f *os.File) error {
+func unlockFile(f *os.File, _ int64) error {
 	return errors.Join(syscall.Flock(int(f.Fd()), syscall.LOCK_UN), f.Close())
 }

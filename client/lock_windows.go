@@ -7,15 +7,15 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// lockFile takes a store's lock, or returns ErrStoreLocked. Windows releases
+// lockFile opens a file and locks one byte of it, or returns ErrStoreLocked. Windows releases
 // the lock when the process ends.
-func lockFile(path string) (*os.File, error) {
-	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
+func lockFile(path string, flag int, offset int64) (*os.File, error) {
+	f, err := os.OpenFile(path, os.O_RDWR|flag, 0o600)
 	if err != nil {
 		return nil, err
 	}
 	const flags = windows.LOCKFILE_EXCLUSIVE_LOCK | windows.LOCKFILE_FAIL_IMMEDIATELY
-	if err := windows.LockFileEx(windows.Handle(f.Fd()), flags, 0, 1, 0, new(windows.Overlapped)); err != nil {
+	if err := windows.LockFileEx(windows.Handle(f.Fd()), flags, 0, 1, 0, byteAt(offset)); err != nil {
 		f.Close()
 		if errors.Is(err, windows.ERROR_LOCK_VIOLATION) {
 			return nil, ErrStoreLocked
@@ -27,6 +27,10 @@ func lockFile(path string) (*os.File, error) {
 
 // unlockFile releases the lock explicitly, because Windows may take a while to
 // release the locks of a closed file.
-func unlockFile(f *os.File) error {
-	return errors.Join(windows.UnlockFileEx(windows.Handle(f.Fd()), 0, 1, 0, new(windows.Overlapped)), f.Close())
+func unlockFile(f *os.File, offset int64) error {
+	return errors.Join(windows.UnlockFileEx(windows.Handle(f.Fd()), 0, 1, 0, byteAt(offset)), f.Close())
+}
+
+func byteAt(offset int64) *windows.Overlapped {
+	return &windows.Overlapped{Offset: uint32(offset), OffsetHigh: uint32(offset >> 32)}
 }

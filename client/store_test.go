@@ -97,6 +97,44 @@ func TestFileIsLocked(t *testing.T) {
 	reopen(t, path)
 }
 
+// A hard link has a lock file of its own, and a compaction puts another file under the store's name.
+// A backup that consists of hard links must not keep the store from opening.
+func TestHardLinkIsLocked(t *testing.T) {
+	path, s := newFile(t)
+	put(t, s, "a", "1")
+	if err := errors.Join(os.Link(path, path+"-backup"), s.Close()); err != nil {
+		t.Fatal(err)
+	}
+	s = reopen(t, path)
+	if _, err := client.OpenFileStore(path + "-backup"); !errors.Is(err, client.ErrStoreLocked) {
+		t.Errorf("a link: %v", err)
+	}
+
+	if err := errors.Join(s.Compact(t.Context()), os.Link(path, path+"-later")); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := client.OpenFileStore(path + "-later"); !errors.Is(err, client.ErrStoreLocked) {
+		t.Errorf("a link after a compaction: %v", err)
+	}
+	if err := s.Close(); err != nil {
+		t.Fatal(err)
+	}
+	reopen(t, path+"-later")
+}
+
+// A forked child closes the marked descriptor, so the mark must follow the file through a compaction.
+func TestFileIsMarkedWhileOpen(t *testing.T) {
+	_, s := newFile(t)
+	var calls string
+	s.MarkFile(func(uintptr) func() {
+		calls += "mark "
+		return func() { calls += "unmark " }
+	})
+	if err := errors.Join(s.Compact(t.Context()), s.Close()); err != nil || calls != "mark unmark mark unmark " {
+		t.Errorf("calls %q, error %v", calls, err)
+	}
+}
+
 // inChild opens the store in a process of its own.
 func inChild(t *testing.T, path string) string {
 	t.Helper()

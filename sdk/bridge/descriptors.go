@@ -34,6 +34,7 @@ func (mark marker) openStore(path string) (client.Store, error) {
 	if err != nil {
 		return nil, err
 	}
+	store.MarkFile(mark.add)
 	return markedStore{store, mark.add(store.LockDescriptor())}, nil
 }
 
