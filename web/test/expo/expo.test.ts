@@ -304,6 +304,20 @@ test("the store keeps any text, writes in order, and leaves nothing of a write t
   assert.deepEqual(await phone.run("list", "any.db", ""), [["k", "second"], ...records, ["k0", "007"], ["k1", "later"]]);
 });
 
+// Stores under two names of one file share nothing in memory, like those of two processes.
+test("a process cannot write after another has opened its store, until it opens the store again", async (t) => {
+  const phone = (await newPhone(t)).start();
+  const [app, extension] = ["shared.db", "./shared.db"];
+  for (const file of ["records.sql", "lease.sql"]) phone.database(app).exec(await readFile(new URL(`testdata/${file}`, import.meta.url), "utf8"));
+  for (const [earlier, later] of [[app, extension], [extension, app]]) {
+    await phone.run("claim", earlier);
+    await phone.run("claim", later);
+    assert.deepEqual(await phone.run("write", later, { owner: later }), ["accepted"]);
+    assert.deepEqual(await phone.run("write", earlier, { owner: earlier }, { owner: null }), ["store store_locked", "store store_locked"]);
+    assert.deepEqual(await phone.run("list", later, "owner"), [["owner", later]]);
+  }
+});
+
 test("the store reads its first format", async (t) => {
   const phone = (await newPhone(t)).start();
   phone.database("first.db").exec(await readFile(new URL("testdata/records.sql", import.meta.url), "utf8"));

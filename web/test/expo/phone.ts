@@ -95,8 +95,9 @@ export class Phone {
   }
 
   database(name: string): Database {
-    const db = this.#databases.get(name) ?? openDatabase(this.#project, join(this.#folder, name));
-    this.#databases.set(name, db);
+    const path = join(this.#folder, name);
+    const db = this.#databases.get(path) ?? openDatabase(this.#project, path);
+    this.#databases.set(path, db);
     return db;
   }
 

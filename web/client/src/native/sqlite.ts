@@ -11,10 +11,12 @@ export interface SQLiteDatabase {
 
 // On iOS, only `fullfsync` makes a sync reach the disk.
 const setUp = `
+  PRAGMA busy_timeout = 5000;
   PRAGMA journal_mode = WAL;
   PRAGMA fullfsync = ON;
   PRAGMA secure_delete = ON;
-  CREATE TABLE IF NOT EXISTS rookery_records (key TEXT NOT NULL PRIMARY KEY, value TEXT NOT NULL)`;
+  CREATE TABLE IF NOT EXISTS rookery_records (key TEXT NOT NULL PRIMARY KEY, value TEXT NOT NULL);
+  CREATE TABLE IF NOT EXISTS rookery_lease (id INTEGER PRIMARY KEY, token TEXT NOT NULL)`;
 
 // Each statement takes all its rows as one JSON parameter, because every call crosses to another thread.
 const deleteKeys = "DELETE FROM rookery_records WHERE key IN (SELECT value FROM json_each(?))";
@@ -41,13 +43,18 @@ interface Shared {
   handles: Set<SQLiteDatabase>;
   lastCall: Promise<unknown>;
   claimed: boolean;
+  /** The token that this process stored last. */
+  lease?: string;
   /** The next client waits for one that is closing, and is not refused. */
   closing?: Promise<void>;
 }
 
 const sharedByPath = new Map<string, Shared>();
 
-/** A store in a SQLite database that nothing else uses. While a client has it open, the app's other clients are refused. */
+/**
+ * A store in a SQLite database that nothing else uses. While a client has it open, the app's other clients are refused.
+ * A client in another process takes the store over, and the earlier client stops at its next write.
+ */
 export function sqliteStore(db: SQLiteDatabase): Store {
   if (typeof (db as Partial<SQLiteDatabase> | undefined)?.databasePath !== "string") throw invalid("db: must be the result of await openDatabaseAsync, of expo-sqlite");
   const shared = sharedByPath.get(db.databasePath) ?? { handles: new Set(), lastCall: Promise.resolve(), claimed: false };
@@ -62,8 +69,7 @@ export function sqliteStore(db: SQLiteDatabase): Store {
         isSetUp = true;
         return await run();
       } catch (cause) {
-        const reason = String(cause).includes("disk is full") ? "storage_full" : "";
-        throw new RookeryError("store", `the store ${db.databasePath} failed: ${String(cause)}`, { cause, reason });
+        throw cause instanceof RookeryError ? cause : new RookeryError("store", `the store ${db.databasePath} failed: ${String(cause)}`, { cause, reason: reasonOf(cause) });
       }
     });
     shared.lastCall = result.catch(() => undefined);
@@ -76,13 +82,32 @@ export function sqliteStore(db: SQLiteDatabase): Store {
       if (shared.claimed) throw new RookeryError("store", `another client is using the store ${db.databasePath}; close it, or use another store`, { reason: "store_locked" });
       shared.claimed = true;
       const release = (): void => void (shared.claimed = false);
+      await inTurn(async () => (shared.lease = await takeLease(db))).catch((e: unknown) => {
+        release();
+        throw e;
+      });
       return (lastUse) => (shared.closing = lastUse.then(release, release));
     },
     list: (prefix) => inTurn(() => list(db, prefix)),
-    write: (changes, durable) => inTurn(() => write(db, changes, durable)),
+    write: (changes, durable) => inTurn(async () => write(db, (shared.lease ??= await takeLease(db)), changes, durable)),
   };
   keyListers.set(store, (prefix) => inTurn(async () => (await select(db, ["key"], prefix)).map(({ key }) => fromStored(key))));
   return store;
+}
+
+function reasonOf(cause: unknown): string {
+  if (String(cause).includes("disk is full")) return "storage_full";
+  return String(cause).includes("database is locked") ? "store_locked" : "";
+}
+
+/**
+ * Each client stores a new token before it reads, and each write checks the token in its transaction.
+ * SQLite's exclusive lock would not do, because iOS ends a suspended app that holds a lock on a shared file.
+ */
+async function takeLease(db: SQLiteDatabase): Promise<string> {
+  const token = `${Date.now()} ${Math.random()}`; // it is no secret
+  await db.runAsync("INSERT OR REPLACE INTO rookery_lease VALUES (1, ?)", [token]);
+  return token;
 }
 
 function select<Column extends "key" | "value">(db: SQLiteDatabase, columns: Column[], prefix: string): Promise<Record<Column, string>[]> {
@@ -95,7 +120,7 @@ async function list(db: SQLiteDatabase, prefix: string): Promise<[string, string
   return rows.map(({ key, value }): [string, string] => [fromStored(key), fromStored(value)]).sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
-async function write(db: SQLiteDatabase, changes: Changes, durable: boolean): Promise<void> {
+async function write(db: SQLiteDatabase, lease: string, changes: Changes, durable: boolean): Promise<void> {
   const deleted: string[] = [];
   const rows: [string, string][] = [];
   for (const [key, value] of Object.entries(changes)) {
@@ -105,6 +130,8 @@ async function write(db: SQLiteDatabase, changes: Changes, durable: boolean): Pr
 
   await db.execAsync(`PRAGMA synchronous = ${durable ? "FULL" : "NORMAL"}; BEGIN IMMEDIATE`);
   try {
+    const [current] = await db.getAllAsync<{ token: string }>("SELECT token FROM rookery_lease", []);
+    if (current?.token !== lease) throw new RookeryError("store", `another process has taken over the store ${db.databasePath}; open the client again`, { reason: "store_locked" });
     if (deleted.length > 0) await db.runAsync(deleteKeys, [JSON.stringify(deleted)]);
     if (rows.length > 0) await db.runAsync(putRows, [JSON.stringify(rows)]);
     await db.execAsync("COMMIT");

@@ -78,6 +78,12 @@ export async function refusals(): Promise<string[]> {
   return [ownBlob, aborted, await refusalOf(client.send("nobody", "too late"))];
 }
 
+/** Claims the store as a client does, and releases it. */
+export async function claim(name: string): Promise<void> {
+  const release = await (await storeIn(name)).claim?.();
+  await release?.(Promise.resolve());
+}
+
 export async function list(name: string, prefix: string): Promise<[string, string][]> {
   return (await storeIn(name)).list(prefix);
 }
