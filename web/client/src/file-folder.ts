@@ -1,7 +1,7 @@
 // The folder of a fileStore: it opens the log, replaces it by a shorter one, and converts the files of releases before 0.9.
 
-import { readFileSync } from "node:fs";
-import { open, readdir, rename, rm } from "node:fs/promises";
+import { constants, readFileSync } from "node:fs";
+import { copyFile, open, readdir, rename, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { FileLog, magic, type Change } from "./file-log.js";
 
@@ -12,8 +12,20 @@ const recordFile = /^([\da-f]+)\.(record|long)$/;
 const leftover = /^(journal|[\da-f]+\.(record|long))\.new$/;
 const batchCharacters = 1 << 20;
 
+/** The right to use a store; see file-lease.ts. */
+export interface FileLease {
+  /** The store's directory. */
+  readonly store: string;
+  /** The lease's own folder. */
+  readonly folder: string;
+  /** Throws if the lease is lost. */
+  readonly renew: () => void;
+  readonly release: () => Promise<void>;
+}
+
 /** Opens or creates the log of a folder that the caller has locked. */
-export async function openLog(folder: string): Promise<FileLog> {
+export async function openLog(lease: FileLease): Promise<FileLog> {
+  const folder = lease.store;
   const path = join(folder, logName);
   const names = await readdir(folder);
   for (const name of names) if (leftover.test(name)) await rm(join(folder, name));
@@ -21,11 +33,13 @@ export async function openLog(folder: string): Promise<FileLog> {
   const start = names.includes(logName) ? await startOf(path) : undefined;
   if (start !== magic) {
     if (start !== undefined && !start.startsWith("[")) throw new Error("its journal is damaged, or a later release has written it");
-    await writeSuccessor(folder, earlierRecords(folder, names));
-    await adoptSuccessor(folder);
+    await writeSuccessor(lease, earlierRecords(folder, names));
+    await adoptSuccessor(lease);
   }
+  // A hard link in another folder has another lock.
+  if ((await stat(path)).nlink > 1) await detachLog(lease);
 
-  const log = await FileLog.open(path);
+  const log = await FileLog.open(path, lease.renew);
   try {
     const converted = names.filter((name) => recordFile.test(name));
     for (const name of converted) await rm(join(folder, name));
@@ -38,29 +52,41 @@ export async function openLog(folder: string): Promise<FileLog> {
 }
 
 /** An empty store leaves no file. */
-export async function closeLog(folder: string, log: FileLog): Promise<void> {
-  const path = join(folder, logName);
-  const isNeedless = log.live === 0 && (await log.isAt(path));
+export async function closeLog(lease: FileLease, log: FileLog): Promise<void> {
   await log.close();
-  if (isNeedless) await rm(path);
+  if (log.live > 0) return;
+  await rename(join(lease.store, logName), join(lease.folder, "empty"));
+  await rm(join(lease.folder, "empty"));
 }
 
-/** Writes the current records to a new log beside the old log. Returns false if that fails, as on a full disk. */
-export async function prepareCompaction(folder: string, log: FileLog): Promise<boolean> {
-  if (!(await log.isAt(join(folder, logName)))) return false;
-  return writeSuccessor(folder, log.records("")).then(() => true, () => false);
+/** Replaces the log by a copy, which neither a former holder nor a hard link can reach. */
+export async function detachLog(lease: FileLease): Promise<void> {
+  if (!(await readdir(lease.store)).includes(logName)) return;
+  await copyFile(join(lease.store, logName), successorOf(lease), constants.COPYFILE_FICLONE);
+  const copy = await open(successorOf(lease), "r+");
+  await copy.sync().finally(() => copy.close());
+  await adoptSuccessor(lease);
+}
+
+/** Writes the current records to a new log. Returns false if that fails, as on a full disk. */
+export function prepareCompaction(lease: FileLease, log: FileLog): Promise<boolean> {
+  return writeSuccessor(lease, log.records("")).then(() => true, () => false);
 }
 
 /** The former log must be closed, because Windows cannot replace an open file. */
-export async function adoptSuccessor(folder: string): Promise<void> {
-  await rename(join(folder, `${logName}.new`), join(folder, logName));
-  await syncFolder(folder);
+export async function adoptSuccessor(lease: FileLease): Promise<void> {
+  await rename(successorOf(lease), join(lease.store, logName));
+  await syncFolder(lease.store);
 }
 
-async function writeSuccessor(folder: string, records: Iterable<Change>): Promise<void> {
-  const path = join(folder, `${logName}.new`);
+function successorOf(lease: FileLease): string {
+  return join(lease.folder, logName);
+}
+
+async function writeSuccessor(lease: FileLease, records: Iterable<Change>): Promise<void> {
+  const path = successorOf(lease);
   try {
-    const log = await FileLog.create(path);
+    const log = await FileLog.create(path, lease.renew);
     await fill(log, records).finally(() => log.close());
   } catch (error) {
     await rm(path, { force: true });
@@ -107,4 +133,8 @@ async function syncFolder(folder: string): Promise<void> {
   if (process.platform === "win32") return;
   const file = await open(folder);
   await file.sync().finally(() => file.close());
+}
+
+export function isSystemError(thrown: unknown, ...codes: string[]): boolean {
+  return codes.includes((thrown as NodeJS.ErrnoException).code ?? "");
 }

@@ -10,7 +10,7 @@
 // on disk with their zeros, so a fault among them is damage. A later fault is a write that a crash has interrupted.
 
 import { fdatasyncSync, fstatSync, ftruncateSync, readSync, writeSync } from "node:fs";
-import { open, stat, type FileHandle } from "node:fs/promises";
+import { open, type FileHandle } from "node:fs/promises";
 import { crc32 } from "node:zlib";
 import { SortedKeys } from "./sorted.js";
 
@@ -51,6 +51,8 @@ export class FileLog {
   /** How many bytes the current records have. */
   live = 0;
   readonly #file: FileHandle;
+  /** Throws if another client has taken over the store. */
+  readonly #renewLease: () => void;
   readonly #places = new Map<string, Place>();
   readonly #keys = new SortedKeys();
   /** The records that become zeros after the next sync. */
@@ -61,21 +63,23 @@ export class FileLog {
   /** After a failed sync, the system may have dropped what was written. */
   #failure?: Error;
 
-  private constructor(file: FileHandle) {
+  private constructor(file: FileHandle, renewLease: () => void) {
     this.#file = file;
+    this.#renewLease = renewLease;
   }
 
-  static async create(path: string): Promise<FileLog> {
-    return FileLog.#start(await open(path, "w+", 0o600), (log) => log.#write(Buffer.concat([Buffer.from(magic), offsetBytes(firstBatch)]), 0));
+  static async create(path: string, renewLease: () => void): Promise<FileLog> {
+    return FileLog.#start(await open(path, "w+", 0o600), renewLease, (log) => log.#write(Buffer.concat([Buffer.from(magic), offsetBytes(firstBatch)]), 0));
   }
 
-  static async open(path: string): Promise<FileLog> {
-    return FileLog.#start(await open(path, "r+"), (log) => log.#recover());
+  static async open(path: string, renewLease: () => void): Promise<FileLog> {
+    return FileLog.#start(await open(path, "r+"), renewLease, (log) => log.#recover());
   }
 
-  static async #start(file: FileHandle, prepare: (log: FileLog) => unknown): Promise<FileLog> {
-    const log = new FileLog(file);
+  static async #start(file: FileHandle, renewLease: () => void, prepare: (log: FileLog) => unknown): Promise<FileLog> {
+    const log = new FileLog(file, renewLease);
     try {
+      renewLease(); // after a takeover, the path leads to the new holder's file
       await prepare(log);
       return log;
     } catch (error) {
@@ -163,6 +167,7 @@ export class FileLog {
     try {
       if (blocks) fdatasyncSync(this.#file.fd);
       else await this.#file.datasync();
+      this.#renewLease(); // before the zeros, because a new holder's copy may lack the batches
     } catch (error) {
       throw (this.#failure = error as Error);
     }
@@ -182,12 +187,6 @@ export class FileLog {
     await this.sync();
     this.#write(offsetBytes(this.size), magic.length);
     this.#settled = this.size;
-  }
-
-  /** Reports whether the path leads to this file. If the folder was moved, the path may be another store's. */
-  async isAt(path: string): Promise<boolean> {
-    const [opened, named] = await Promise.all([this.#file.stat(), stat(path).catch(() => undefined)]);
-    return opened.ino === named?.ino && opened.dev === named.dev;
   }
 
   async close(): Promise<void> {

@@ -3,9 +3,9 @@
 import { mkdir, realpath } from "node:fs/promises";
 import { resolve } from "node:path";
 import { RookeryError } from "./errors.js";
-import { adoptSuccessor, closeLog, openLog, prepareCompaction } from "./file-folder.js";
+import { adoptSuccessor, closeLog, openLog, prepareCompaction, type FileLease } from "./file-folder.js";
 import type { FileLog } from "./file-log.js";
-import { lock, type Unlock } from "./lock.js";
+import { lock } from "./lock.js";
 import { keyListers, type Store } from "./store.js";
 
 /** A write that is not durable reaches the disk after this time, and what it has deleted then leaves the file. */
@@ -32,7 +32,7 @@ export function fileStore(path: string): Store {
   /** Open only while the lock is held. */
   let log: FileLog | undefined;
   /** Set while a client holds the lock. Otherwise each call takes it. */
-  let claimed = false;
+  let claimed: FileLease | undefined;
   let last: Promise<unknown> = Promise.resolve();
   /** Set while the last call is a write that has not begun. */
   let waiting: Writes | undefined;
@@ -54,33 +54,34 @@ export function fileStore(path: string): Store {
     return result;
   }
 
-  function withLog<T>(run: (log: FileLog) => T | Promise<T>): Promise<T> {
+  function withLog<T>(run: (log: FileLog, lease: FileLease) => T | Promise<T>): Promise<T> {
     return inTurn(async () => {
       if (!claimed) await locate();
-      const unlock = claimed ? undefined : await lock(directory);
+      const lease = claimed ?? (await lock(directory));
       try {
-        log ??= await openLog(directory);
-        return await run(log);
+        log ??= await openLog(lease);
+        return await run(log, lease);
       } finally {
-        if (unlock) await close().finally(unlock);
+        if (!claimed) await close(lease).finally(lease.release);
       }
     });
   }
 
-  async function close(): Promise<void> {
+  async function close(lease: FileLease): Promise<void> {
     const open = log;
     clearTimeout(settling);
     log = settling = undefined;
-    if (open) await closeLog(directory, open);
+    if (open) await closeLog(lease, open);
   }
 
   function queueWrites(): Writes {
-    const done = withLog(async (log) => {
+    const done = withLog(async (log, lease) => {
       if (waiting === writes) waiting = undefined;
+      lease.renew();
       log.append([...writes.changes]);
       if (writes.durable) await log.sync();
       settling ??= setTimeout(settle, settleMs).unref();
-      if (log.size > Math.max(2 * log.live + spareBytes, retrySize)) await compact(log);
+      if (log.size > Math.max(2 * log.live + spareBytes, retrySize)) await compact(lease, log);
     });
     // The log may have failed to open.
     done.catch(() => waiting === writes && (waiting = undefined));
@@ -94,19 +95,19 @@ export function fileStore(path: string): Store {
     inTurn(async () => log?.settle()).catch(() => undefined);
   }
 
-  async function compact(full: FileLog): Promise<void> {
+  async function compact(lease: FileLease, full: FileLog): Promise<void> {
     retrySize = full.size + spareBytes;
-    if (!(await prepareCompaction(directory, full))) return;
-    await close();
-    await adoptSuccessor(directory);
+    if (!(await prepareCompaction(lease, full))) return;
+    await close(lease);
+    await adoptSuccessor(lease);
     retrySize = 0;
   }
 
-  function release(unlock: Unlock): Promise<void> {
+  function release(lease: FileLease): Promise<void> {
     return inTurn(async () => {
-      claimed = false;
-      await close().catch(() => undefined); // every durable write is on disk, and the next start settles the log
-      await unlock();
+      claimed = undefined;
+      await close(lease).catch(() => undefined); // every durable write is on disk, and the next start settles the log
+      await lease.release();
       closing.delete(directory);
     });
   }
@@ -115,13 +116,9 @@ export function fileStore(path: string): Store {
     async claim() {
       await inTurn(locate);
       await closing.get(directory);
-      const unlock = await inTurn(async () => {
-        const unlock = await lock(directory);
-        claimed = true;
-        return unlock;
-      });
+      const lease = await inTurn(async () => (claimed = await lock(directory)));
       return (lastUse) => {
-        const released = lastUse.catch(() => undefined).then(() => release(unlock));
+        const released = lastUse.catch(() => undefined).then(() => release(lease));
         closing.set(directory, released);
         return released;
       };

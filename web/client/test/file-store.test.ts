@@ -122,9 +122,9 @@ test("the file shrinks, and a compaction that fails loses nothing", async (t) =>
     return (await stat(join(root, "shrinks", "journal"))).size >> 20;
   };
   await store.write({ kept: "1" }, true);
-  await mkdir(join(root, "shrinks", "journal.new"));
+  const create = t.mock.method(FileLog, "create", () => Promise.reject(new Error("the disk is full")));
   assert.equal(await rewrite(), 12);
-  await rm(join(root, "shrinks", "journal.new"), { recursive: true });
+  create.mock.restore();
   assert.ok((await rewrite()) <= 6);
 });
 

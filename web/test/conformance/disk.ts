@@ -17,7 +17,7 @@ async function contentsOf(path: string): Promise<string[]> {
   const entry = await stat(path).catch(unlessGone);
   if (entry?.isFile()) return [(await readFile(path, "latin1").catch(unlessGone)) ?? ""];
   if (!entry?.isDirectory()) return [];
-  return (await Promise.all((await readdir(path)).map((name) => contentsOf(join(path, name))))).flat();
+  return (await Promise.all(((await readdir(path).catch(unlessGone)) ?? []).map((name) => contentsOf(join(path, name))))).flat();
 }
 
 /** Searches a store, which is a file or a directory, and the copies beside it. A record in base64 may hold a payload in base64. */
