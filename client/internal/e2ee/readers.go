@@ -113,11 +113,16 @@ func (ro *rosters) groupEvent(group string, c MemberChange) {
 	if !c.Created && len(c.Added) == 0 {
 		return
 	}
-	var source Source
-	if c.Created || !ro.groups.record(group).Encrypted {
-		source = Listed
-	}
+
 	r := ro.record(group)
+	var source Source
+	switch {
+	case !ro.groups.record(group).Encrypted:
+		source = Listed
+	case c.Created && !r.Complete: // the server can send this event at any time, so it counts as a first list
+		ro.reportMembers(group, c.Added)
+		return
+	}
 	r.Users.add(c.Added, source)
 	r.Complete = r.Complete || c.Created
 	ro.env.store.put(prefixRoster+group, r)

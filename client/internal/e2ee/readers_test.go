@@ -95,6 +95,50 @@ func TestEveryMemberIsReportedBeforeItGetsAKey(t *testing.T) {
 	anna.expectReaders("unannounced [carol]")
 }
 
+// Apps do not show the members in the event that creates a group, and a server can send that event at any time.
+func TestASecondCreationHidesNoMember(t *testing.T) {
+	created := MemberChange{Created: true, Added: []string{"anna", "ben", "eve"}}
+	for _, c := range []struct {
+		forged []MemberChange
+		want   string
+	}{
+		{[]MemberChange{created}, "unannounced [eve]"},
+		{[]MemberChange{{Removed: []string{"anna"}}, created}, "listed [ben eve]"}, // as for any member who returns
+	} {
+		w := newWorld(t)
+		anna := w.link("anna")
+		w.link("ben")
+		w.link("eve")
+		w.setMembers("g_1", "anna", "ben")
+		anna.send("g_1", "hello")
+
+		w.groups["g_1"] = created.Added
+		w.epochs["g_1"]++
+		for _, change := range c.forged {
+			anna.mailbox = append(anna.mailbox, Incoming{GroupEvent: true, Conversation: Conversation{Group: "g_1"}, Members: change})
+		}
+		anna.send("g_1", "secret")
+		anna.expectReaders(c.want)
+	}
+}
+
+// A device can write in a group before it has read the event that created the group.
+func TestALateCreationWarnsOfNobody(t *testing.T) {
+	w := newWorld(t)
+	anna, ben := w.link("anna"), w.link("ben")
+	w.link("carol")
+	anna.offline = true
+	w.setMembers("g_1", "anna", "ben", "carol")
+	w.setMembers("g_1", "anna", "ben")
+	events := anna.mailbox
+	anna.mailbox, anna.offline = nil, false
+	anna.send("g_1", "one")
+	anna.mailbox = events
+	anna.send("g_1", "two")
+	anna.expectReaders("listed [ben]")
+	ben.expect("encrypted one", "encrypted two")
+}
+
 // newStrangers returns a group of Anna and Ben, to which the server has added Eve and Mia. Anna has been warned of both.
 func newStrangers(t *testing.T) (anna, ben, eve, mia *device) {
 	w := newWorld(t)
