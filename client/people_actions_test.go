@@ -373,7 +373,7 @@ func (s *simulation) sendAgain() {
 						if c == nil || m.from.forgot(c.arrived, s.now()) {
 							return false // a restore may have taken the device's report (docs/limits.md)
 						}
-						return c.read == 0 && !c.forgotten && d.answers(m)
+						return c.read == 0 && !c.forgotten
 					})
 			})
 			if m.resent[u] = due; due {

@@ -99,17 +99,3 @@ func (s *simulation) isFormersDeletion(e *client.Message) bool {
 	target := s.byID[e.ReplyTo]
 	return e.Order == 0 && target != nil && target.deleted && target.group != nil && target.from.user.name == e.From.User
 }
-
-// answers reports whether a device asks for a message that it cannot read, and reports it. It does not for
-// the direct change of a user whom it has never heard of (docs/limits.md).
-func (d *simDevice) answers(m *simMessage) bool {
-	if m.change == "" || m.group != nil || d.user == m.from.user {
-		return true
-	}
-	for pin, at := range d.pins {
-		if pin.user == m.from.user.name && pin.key != "" && !d.forgot(at, at) {
-			return true
-		}
-	}
-	return false
-}

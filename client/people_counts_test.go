@@ -27,7 +27,6 @@ const (
 	readerInterrupted = "the reader was lost or restored before it came to rest"
 	resetMissed       = "the sender missed a reset"
 	senderLostIt      = "the sending device is gone, or a restore took the message"
-	strangersChange   = "it is a stranger's change"
 )
 
 // peopleFloors are far below the usual counts, so that no batch misses them by chance. Every schedule

@@ -114,10 +114,10 @@ func (s *simulation) unreadMessages(counts tally.Counts) (list []string) {
 
 // judgeSender compares what the sender's devices show with what became of a message for one user.
 func (s *simulation) judgeSender(counts tally.Counts, m *simMessage, u *simUser) (faults []string) {
-	var read, interrupted, stranger, failed, placeholder, repaired, confirmed bool
+	var read, interrupted, failed, placeholder, repaired, confirmed bool
 	for d, c := range m.copies {
 		if d.user == u {
-			read, interrupted, stranger = read || c.read != 0, interrupted || c.excused, stranger || !d.answers(m)
+			read, interrupted = read || c.read != 0, interrupted || c.excused
 			if at := m.failedAt(c); at != 0 {
 				endedBeforeReport := d.gone && at > d.rested
 				failed, placeholder = true, placeholder || !endedBeforeReport
@@ -140,7 +140,6 @@ func (s *simulation) judgeSender(counts tally.Counts, m *simMessage, u *simUser)
 			tally.If(!due && covered, "the reader has left the group, or was logged out"),
 			tally.If(!due, "the reader was lost before its report"),
 			tally.If(interrupted, readerInterrupted),
-			tally.If(stranger, strangersChange),
 			tally.If(d.forgot(reported, reported), "a restore took the report"), // docs/limits.md
 		) {
 			faults = append(faults, fmt.Sprintf("%s cannot read it, and %s was not told", u.name, d))
@@ -237,7 +236,6 @@ func (s *simulation) judgeReader(counts tally.Counts, m *simMessage, d *simDevic
 
 	obstacle := cmp.Or(
 		tally.If(c.forgotten, copyForgotten),
-		tally.If(!d.answers(m), strangersChange),
 		tally.If(!d.approved, "the reader is not approved"),
 		tally.If(!s.keeps(m), senderLostIt),
 		tally.If(!s.canResend(m, d.user), "a block or a departure came between"),

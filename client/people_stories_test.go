@@ -100,6 +100,47 @@ func TestPeopleHearOfAnEditThatOutlivedBothDevices(t *testing.T) {
 	s.await(func() []string { return unless(anna.warned(edit, ben.user), "%s was not told of %s", anna, edit) })
 }
 
+// Dan loses his phone, and Anna edits a message that he has read. His next device has never heard of her.
+func TestPeopleHearOfAnEditFromADeviceThatDoesNotKnowThem(t *testing.T) {
+	t.Parallel()
+	s := newSimulation(t, 0)
+	anna, phone := s.devices[0], s.devices[3]
+	dan := phone.user
+	noon := s.say(anna, dan, nil)
+	s.judge()
+	phone.discard()
+	edit := s.send(s.writeChange(anna, dan, nil, "edit", noon))
+
+	s.link(dan)
+	s.await(func() []string { return unless(anna.warned(edit, dan), "%s was not told of %s", anna, edit) })
+}
+
+// Cleo has left the club and lost her phone when Anna deletes a message there. Her next device can read
+// the deletion only once she has typed her recovery key. With the rules, the server takes that deletion for a key.
+func TestPeopleHearOfADeletionThatAFormerMemberCannotRead(t *testing.T) {
+	t.Parallel()
+	for _, ruled := range []bool{false, true} {
+		s := newSimulation(t, 0)
+		anna, phone, club := s.devices[0], s.devices[2], s.groups[0]
+		cleo := phone.user
+		noon := s.say(anna, nil, club)
+		s.makeKey(phone)
+		if ruled {
+			s.imposeRules()
+		}
+		s.judge()
+		s.remove(anna, club, cleo)
+		phone.discard()
+		deletion := s.send(s.writeChange(anna, nil, club, "deletion", noon))
+		anna.rest()
+
+		laptop := s.link(cleo)
+		s.await(func() []string { return unless(anna.warned(deletion, cleo), "%s was not told of %s", anna, deletion) })
+		s.recover(laptop)
+		s.await(func() []string { return unless(!anna.warned(deletion, cleo), "%s still warns of %s", anna, deletion) })
+	}
+}
+
 // A device's read replaces the receipt about the read of another own device, and the reader does not get
 // the new one. So that is the one kind of entry which a device can see, and never have to ack.
 func TestPeopleNeverAckAReceiptThatTheirReadReplaced(t *testing.T) {

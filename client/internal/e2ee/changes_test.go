@@ -116,3 +116,31 @@ func TestAChangeIsReportedByAMemberWhoHasLeftSince(t *testing.T) {
 		}
 	}
 }
+
+// A new device knows nobody. Its ack gives the sender a receipt, so its silence would hide only the loss.
+func TestAChangeIsReportedByADeviceThatDoesNotKnowItsSender(t *testing.T) {
+	for _, waitsForApproval := range []bool{false, true} {
+		w := newWorld(t)
+		anna, lost := w.link("anna"), w.link("ben")
+		anna.send("ben", "at noon")
+		secrets := lost.Secrets(nil)
+		w.vaults["ben"], lost.offline = waitsForApproval, true
+		id := anna.change(Conversation{User: "ben"}, anEdit)
+
+		ben := w.replace(lost, true)
+		w.pass(holdTime)
+		if got := anna.reportsOn(id); got != "cannotRead " {
+			t.Fatalf("waits for approval %v: the sender was told %q", waitsForApproval, got)
+		}
+
+		if !waitsForApproval {
+			w.until(func() Sealed { return anna.SendAgain(id, "ben") })
+		} else if err := ben.Restore(secrets); err != nil {
+			t.Fatal(err)
+		}
+		w.run()
+		if got := anna.reportsOn(id); got != "canRead " {
+			t.Errorf("waits for approval %v: after the repair the sender was told %q", waitsForApproval, got)
+		}
+	}
+}

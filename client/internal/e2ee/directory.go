@@ -127,7 +127,7 @@ func (dr *directory) savePeer(user string, p peerRecord) {
 func (dr *directory) answerFormerStranger(user string) {
 	dr.inbox.requestAgain(func(e *entry) bool {
 		unanswered := e.In.From.User == user && e.In.Kind == KindControl && e.Requests == 0
-		return unanswered && (dr.account.Seed != nil || e.owesReport(dr.env.self))
+		return unanswered && dr.account.Seed != nil
 	}, dr.env.now())
 }
 

@@ -63,6 +63,7 @@
 //	sender      send.go, prepare.go     whether to encrypt, and for which devices
 //	sentLog     sent.go                 sent messages, and the machine's own in the outbox
 //	resender    resend.go               the sender's side of a repair
+//	            copies.go               reports of a former member's deletion
 //	inbox       inbox.go, receive.go    entries that wait, and the log of those that were readable
 //	repairer    repair.go               the recipient's side of a repair
 //	readyQueue  ready.go                the Items for Next

@@ -33,7 +33,7 @@ func (gs *groups) tellFormer(key string) {
 		members, payload := gs.members(r.Group), toJSON(control{Deleted: &r.groupMessage})
 		for _, user := range answer.Users {
 			if since, member := members[user]; !member || since > r.SealedAt {
-				gs.sent.sendInternal(sentRecord{To: Conversation{User: user}, Theirs: true, OnlyIDs: true, Payload: payload})
+				gs.sent.sendAs(newCopyID(key[len(prefixFormer):]), sentRecord{To: Conversation{User: user}, Theirs: true, OnlyIDs: true, Payload: payload})
 			}
 		}
 	})

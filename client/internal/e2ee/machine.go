@@ -160,7 +160,7 @@ func (m *Machine) sweep() {
 	}
 	m.sweptAt = m.env.now()
 	m.sent.prune()
-	for _, prefix := range []string{prefixSenderKeys, prefixStatus, prefixReports, prefixEdits, prefixDeleted} {
+	for _, prefix := range []string{prefixSenderKeys, prefixStatus, prefixReports, prefixEdits, prefixDeleted, prefixOwnDeleted} {
 		for _, key := range m.env.store.keys(prefix) {
 			if m.env.now().After(m.env.store.expiry(key)) {
 				m.env.store.delete(key)

@@ -113,7 +113,7 @@ func TestAMemberWhoIsStillSettingUpGetsTheMessageByItself(t *testing.T) {
 	anna.expect("cannotRead [carol]", "canRead [carol]")
 }
 
-// A new device knows nobody, and cannot tell an edit from a stranger's junk until it has recovered.
+// An edit can fail before its message, while the new device knows nobody.
 func TestAnEditThatWaitedForALostDeviceFollowsItsMessage(t *testing.T) {
 	for _, recovers := range []bool{true, false} {
 		w := newWorld(t)

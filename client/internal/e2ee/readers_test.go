@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/google/uuid"
 )
 
 // These tests are about two promises: no plaintext by accident, and nobody reads silently.
@@ -323,13 +325,25 @@ func TestAVerificationProtectsEveryDeviceOfTheUser(t *testing.T) {
 	thief.expect()
 }
 
+// A stranger's key or signal is owed no report, and a blocked user must not learn who is online.
 func TestAStrangersInvisibleMessageGetsNoAnswer(t *testing.T) {
 	w := newWorld(t)
 	anna, stranger := w.link("anna"), w.link("stranger")
 	stranger.offline = true
-	for _, kind := range []byte{typeOlm, typePrekey, typeWithheld, typeOlm | noRepair} {
-		anna.mailbox = append(anna.mailbox, Incoming{ID: "1", From: stranger.env.self, Conversation: Conversation{User: "stranger"}, Kind: KindControl, Payload: envelope(kind, []byte("junk"))})
+	receive := func(id string, payload []byte, mentions ...string) {
+		in := Incoming{ID: id, From: stranger.env.self, Conversation: Conversation{User: "stranger"}, Kind: KindControl, Payload: payload, Mentions: mentions}
+		anna.mailbox = append(anna.mailbox, in)
 	}
+	for _, kind := range []byte{typeOlm, typePrekey, typeWithheld, typeOlm | noRepair} {
+		junk := envelope(kind, []byte("junk"))
+		receive(newInternalID(), junk)
+		receive(uuid.NewString(), junk, keyMark)
+		receive(uuid.NewString(), envelope(typeBlocked, junk))
+		receive(newCopyID(uuid.NewString()), envelope(typeBlocked, junk))
+	}
+	receive(uuid.NewString(), envelope(typeOlm|noRepair, []byte("junk")))
+	receive(newCopyID(uuid.NewString()), envelope(typeOlm|noRepair, []byte("junk")))
+	receive(newCopyID(uuid.NewString()), envelope(typeBlocked))
 	anna.DecryptSignal(stranger.env.self, appendPart(envelope(typeSignal), 1, envelope(typeOlm, []byte("junk"))))
 	w.run()
 	w.pass(holdTime)

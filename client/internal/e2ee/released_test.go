@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -76,4 +77,27 @@ func TestReleasedWaitingAnnouncementOpens(t *testing.T) {
 	anna.restart()
 	ben.claimToHaveAdded("eve")
 	anna.expectReaders("announced [eve] ben", "announced [mia] eve")
+}
+
+// The fixture has Anna's note of a deletion in g_1, and the id of its copy, which may wait in a mailbox for weeks.
+func TestReleasedOwnDeletionOpens(t *testing.T) {
+	var stored struct {
+		Records        map[string]json.RawMessage
+		Deletion, Copy string
+	}
+	data, err := os.ReadFile("testdata/own-deletion.json")
+	if err := errors.Join(err, json.Unmarshal(data, &stored)); err != nil {
+		t.Fatal(err)
+	}
+	anna := newWorld(t).link("anna")
+	for key, value := range stored.Records {
+		anna.records[key] = value
+	}
+	anna.restart()
+	anna.resender.reported(Address{"ben", 1}, report{Changes: []string{stored.Copy}}, true)
+	anna.w.run()
+	anna.expectOnDeletion(stored.Deletion, "cannotRead [ben]")
+	if id := newCopyID(stored.Deletion); !strings.HasPrefix(canonicalID(stored.Copy), canonicalID(id)[:stemSize]) {
+		t.Errorf("a copy now has the id %s, want one that begins like %s", id, stored.Copy)
+	}
 }

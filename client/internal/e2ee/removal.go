@@ -45,6 +45,7 @@ func messagePath(c Conversation, id string) string {
 func (m *Machine) deletionSent(id string, r sentRecord, target string) {
 	m.sent.empty(r.To, target)
 	if r.To.Group != "" {
+		m.resender.noteOwnDeletion(r.To.Group, id)
 		m.env.store.put(prefixFormer+id, formerRecord{groupMessage{r.To.Group, target}, r.SealedAt})
 		m.groups.tellFormer(prefixFormer + id)
 	}
@@ -64,6 +65,9 @@ func (ib *inbox) emptyDeleted(to Conversation, in Incoming) {
 	if target != "" && (in.From.User == ib.env.self.User || in.RemovedBy != "") {
 		ib.resender.sent.empty(to, target)
 	}
+	if target != "" && in.From.User == ib.env.self.User && to.Group != "" {
+		ib.resender.noteOwnDeletion(to.Group, in.ID)
+	}
 }
 
 // edited returns the target of an edit, or "".
@@ -71,7 +75,7 @@ func (d decrypted) edited() string {
 	return sentRecord{Kind: d.header.Kind, ReplyTo: d.header.ReplyTo, Payload: d.payload}.targetOf("edit")
 }
 
-// The records with prefixDeleted are kept within these limits.
+// The records with prefixDeleted, and those with prefixOwnDeleted, are kept within these limits.
 const (
 	notesKept     = 2048
 	noteRetention = 90 * 24 * time.Hour
@@ -83,8 +87,12 @@ type noteRecord struct {
 }
 
 func (en *env) noteDeleted(key string) {
-	en.store.put(prefixDeleted+key, noteRecord{Expires: en.now().Add(noteRetention)})
-	if keys := en.store.keys(prefixDeleted); len(keys) > notesKept {
+	en.putNote(prefixDeleted, key, noteRecord{Expires: en.now().Add(noteRetention)})
+}
+
+func (en *env) putNote(prefix, key string, note any) {
+	en.store.put(prefix+key, note)
+	if keys := en.store.keys(prefix); len(keys) > notesKept {
 		en.store.trim(keys, notesKept*3/4)
 	}
 }

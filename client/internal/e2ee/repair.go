@@ -162,7 +162,7 @@ func (rp *repairer) requestResends() {
 			continue
 		}
 		e.requestAt, e.changed = time.Time{}, true
-		if e.In.Kind == KindControl && e.In.Conversation.Group == "" && rp.directory.isStranger(e.In.From) {
+		if !rp.mayRequest(e.In) {
 			continue
 		}
 		if _, repair, _ := parseEnvelope(e.In.Payload); !repair && bytes.HasPrefix(e.In.Payload, []byte(magic)) {

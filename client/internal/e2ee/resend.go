@@ -50,6 +50,7 @@ type resender struct {
 }
 
 func (rs *resender) notifyReadability(t NoticeType, id string, to Conversation, users ...string) {
+	id, to = rs.originalOf(id, to)
 	if parsed, err := uuid.Parse(id); err == nil && len(users) > 0 {
 		rs.ready.notify(Notice{Type: t, ID: parsed.String(), Conversation: to, Users: users})
 	}
@@ -132,9 +133,14 @@ func (rs *resender) resolveDoubts(id string, r sentRecord, overdue bool) {
 		rs.sent.save(id, r)
 	}
 	if x.Users != nil {
-		rs.excluded(x)
-		rs.siblings.tell(control{Excluded: &x})
+		rs.exclude(x)
 	}
+}
+
+// exclude warns on all of this user's devices.
+func (rs *resender) exclude(x exclusion) {
+	rs.excluded(x)
+	rs.siblings.tell(control{Excluded: &x})
 }
 
 // mayBeConfirmed reports whether the confirmation of a device that is gone may still be in the mailbox.

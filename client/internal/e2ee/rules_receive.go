@@ -20,8 +20,8 @@ import (
 //     acks too.
 //   - Whatever an application has sent is reported if it cannot be read, and a key is not (isReportable,
 //     owesReport). An edit that is lost leaves two versions of a chat.
-//   - A stranger's invisible message gets no answer (isStranger, mayAnswer). An answer would show who is
-//     online.
+//   - A stranger's key, repair or signal gets no answer (isStranger, mayRequest, mayAnswer). An answer would show
+//     who is online. A stranger's change is reported, because its receipt shows as much.
 
 func (ib *inbox) isEncrypted(c Conversation) bool {
 	// Apps key a conversation by its id alone, so the server must gain nothing by putting it in the other field.
@@ -171,6 +171,8 @@ func isReportable(in Incoming, self Address) bool {
 		return true
 	case in.From.User == self.User:
 		return false // a sibling's change is only asked for
+	case isCopyID(in.ID):
+		return true // the server takes a former member's deletion for a key
 	}
 	return !isKeyOnly(in) && !isInternalID(in.ID)
 }
@@ -216,10 +218,18 @@ func (ib *inbox) mustConfirm(in Incoming, h header) bool {
 }
 
 // isStranger reports whether this device has had nothing to do with another. It does not answer such
-// a device's invisible messages, because that would show when its user is online. They wait, because a
-// new device knows nobody until it is approved.
+// a device's keys, because that would show when its user is online. The keys wait, because a new
+// device knows nobody until it is approved.
 func (dr *directory) isStranger(a Address) bool {
 	return a.User != dr.env.self.User && dr.peer(a.User).Key == nil
+}
+
+// mayRequest reports whether this device asks for an entry that it cannot decrypt.
+func (rp *repairer) mayRequest(in Incoming) bool {
+	if in.Conversation.Group != "" || isReportable(in, rp.env.self) {
+		return true
+	}
+	return !rp.directory.isStranger(in.From)
 }
 
 // mayAnswer reports whether this device answers a repair or a signal that it cannot decrypt.

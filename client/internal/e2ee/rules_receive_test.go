@@ -153,6 +153,7 @@ func TestRuleIsReportable(t *testing.T) {
 		{"a sibling's text", all(isText, ownDevice), true},
 		{"a sibling's deletion", ownDevice, false},
 		{"a key", func(s *scene) { s.entry.In.ID = newInternalID() }, false},
+		{"a deletion's copy that has passed as a key", func(s *scene) { s.entry.In.ID, s.entry.In.Mentions = newCopyID("1"), []string{keyMark} }, true},
 		{"a part of a repair", carrying(envelope(typeOlm | noRepair)), false},
 	})
 }
@@ -183,6 +184,16 @@ func TestRuleMustConfirm(t *testing.T) {
 		{"one that asks for it", func(s *scene) { s.d.header.Confirm = []string{"bob"} }, true},
 		{"a text, beside an unapproved sibling", all(isText, newSibling), true},
 		{"a deletion, beside one", newSibling, true},
+	})
+}
+
+func TestRuleMayRequest(t *testing.T) {
+	isKey := func(s *scene) { s.entry.In.ID = newInternalID() }
+	check(t, func(s *scene) bool { return s.repairer.mayRequest(s.entry.In) }, rows[bool]{
+		{"a contact's key", all(isDirect, isKey), true},
+		{"a stranger's key", all(isDirect, isKey, aliceIsStranger), false},
+		{"a stranger's deletion", all(isDirect, aliceIsStranger), true},
+		{"a stranger's control in a group", all(isKey, aliceIsStranger), true},
 	})
 }
 

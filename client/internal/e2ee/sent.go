@@ -185,8 +185,9 @@ func newInternalID() string {
 func isInternalID(id string) bool { return strings.HasSuffix(canonicalID(id), internalSuffix) }
 
 // sendInternal queues a message, and returns its canonical id.
-func (sl *sentLog) sendInternal(r sentRecord) string {
-	id := newInternalID()
+func (sl *sentLog) sendInternal(r sentRecord) string { return sl.sendAs(newInternalID(), r) }
+
+func (sl *sentLog) sendAs(id string, r sentRecord) string {
 	r.Internal, r.Queued, r.Kind, r.SealedAt = true, true, KindControl, sl.env.tick()
 	r.Expires = sl.env.now().Add(sentRetention)
 	sl.save(canonicalID(id), r)
@@ -214,6 +215,9 @@ func (m *Machine) Settle(id string, accepted bool) {
 	}
 	if target := r.targetOf("delete"); accepted && target != "" {
 		m.deletionSent(id, r, target)
+	}
+	if isCopyID(id) && !accepted {
+		m.resender.copyRefused(id, r.To)
 	}
 	if r.KeyOf != "" {
 		m.groups.keySettled(r.KeyOf, id)

@@ -30,6 +30,7 @@ const (
 	prefixFormer     = "former/"  // + id of a deletion: formerRecord
 	prefixEdits      = "edit/"    // + conversation/target/id/author: noteRecord
 	prefixDeleted    = "deleted/" // + group/id/author: noteRecord
+	prefixOwnDeleted = "stem/"    // + stem: ownDeletion
 	prefixNewest     = "newest/"  // + user or group: about the time of the newest message
 	prefixDemoted    = "demoted/" // + group: demotions
 	prefixWritten    = "written/" // + user: written
