@@ -16,7 +16,7 @@
 // Do not serve [net/http.DefaultServeMux] to the public. Importing this package adds /debug/pprof and /debug/vars to it,
 // which show your program's command line and profiles.
 //
-// Build your program with the version of Badger that Rookery's go.mod names. docs/limits.md says what another one risks.
+// Build your program with the version of Badger that Rookery's go.mod names. With any other, Start refuses to store data.
 //
 // # Inside a node
 //

@@ -6,7 +6,6 @@ import (
 
 	"github.com/rookery-im/rookery/actors/history"
 	"github.com/rookery-im/rookery/cluster/shard"
-	"github.com/rookery-im/rookery/cluster/status"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	"github.com/rookery-im/rookery/persistence/raftlog"
 	"github.com/rookery-im/rookery/persistence/store"
@@ -22,9 +21,6 @@ func (n *Node) openStorage() error {
 	n.makeLoops()
 	if err != nil || !needed {
 		return err
-	}
-	if err := store.CheckBadger(); err != nil {
-		n.warn(&status.Problem{Kind: "badger", Cause: err.Error(), Next: "Build it with " + store.KnownBadger + "."})
 	}
 	missing, presence := raftlog.Create, store.MayCreate
 	if !n.dir.New() {

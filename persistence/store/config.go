@@ -8,8 +8,6 @@ import (
 
 	"github.com/dgraph-io/badger/v4"
 	"github.com/dgraph-io/badger/v4/options"
-
-	"github.com/rookery-im/rookery/persistence/store/internal/unofficial"
 )
 
 // Presence selects whether Open may create a database.
@@ -58,8 +56,7 @@ type Config struct {
 	MemTableBytes int64 // of each of Badger's memtables; default 32 MiB
 	CacheBytes    int   // of the Cache; DefaultCacheBytes
 
-	checkBadger func() error                    // unofficial.Check, but in tests
-	freeBytes   func(dir string) (int64, error) // the function of that name, but in tests
+	freeBytes func(dir string) (int64, error) // the function of that name, but in tests
 }
 
 // DefaultReserve is the default of Config.Reserve.
@@ -97,9 +94,6 @@ func (c *Config) setDefaults() {
 	}
 	if c.Stop == nil {
 		c.Stop = func(error) {}
-	}
-	if c.checkBadger == nil {
-		c.checkBadger = unofficial.Check
 	}
 	if c.freeBytes == nil {
 		c.freeBytes = freeBytes

@@ -117,6 +117,6 @@
 // # Other versions of Badger
 //
 // The guard, Purge and the pager need more than Badger's public API, and get it from the package
-// internal/unofficial. That works with one version of Badger. With any other, the guard and the
-// pager do nothing, Purge compacts the whole tree (fallback.go), and [CheckBadger] says so.
+// internal/unofficial. That works with one version of Badger, so Open refuses a program that is
+// built with any other.
 package store

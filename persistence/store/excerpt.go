@@ -37,7 +37,7 @@ type excerptRow struct {
 
 // excerpt must be called on the loop, and so must the result's release.
 func (s *Store) excerpt(prefix []byte, keep bool) *excerpt {
-	e := &excerpt{s: s, prefix: string(prefix), pager: pager{levels: s.levels}, keep: keep, epoch: s.cache.epoch}
+	e := &excerpt{s: s, prefix: string(prefix), pager: pager{levels: s.tree.Levels}, keep: keep, epoch: s.cache.epoch}
 	e.origins[0], e.overlays[0] = s.live, s.live.share(e.prefix)
 	if s.frozen != nil {
 		e.origins[1], e.overlays[1] = s.frozen.rows, s.frozen.rows.share(e.prefix)

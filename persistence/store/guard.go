@@ -26,7 +26,7 @@ const (
 )
 
 // guard watches Badger's flushes and compactions; see "Failures inside Badger" in the package
-// comment. It is an unofficial.Watcher. With an unknown Badger it is told nothing, and finds nothing.
+// comment. It is an unofficial.Watcher.
 type guard struct {
 	cfg Config
 	// suspect is set while a compaction runs, and for good once one has lost a table.

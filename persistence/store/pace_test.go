@@ -71,7 +71,7 @@ func TestUrgentCompactionDoesNotPause(t *testing.T) {
 		"a purge is canceled": func(s *Store, _ *atomic.Int64) error {
 			ctx, cancel := context.WithCancel(context.Background())
 			cancel()
-			if err := s.purgeTables(ctx, s.ts); !errors.Is(err, context.Canceled) {
+			if err := (&purge{Store: s, upTo: s.ts, seen: map[uint64]bool{}}).run(ctx); !errors.Is(err, context.Canceled) {
 				return err
 			}
 			return nil

@@ -13,7 +13,7 @@ import (
 
 // evictTables empties the page cache of the store's tables, and reports whether that is possible.
 func evictTables(s *Store) bool {
-	for _, l := range s.levels {
+	for _, l := range s.tree.Levels {
 		for _, t := range l.Hold(nil, y.KeyWithTs([]byte{0}, math.MaxUint64), math.MaxInt) {
 			defer func() { _ = t.DecrRef() }()
 			_ = unix.Madvise(t.Data, unix.MADV_DONTNEED)
@@ -49,7 +49,7 @@ func TestWorkersTakeNoPageFaults(t *testing.T) {
 		}
 	}
 	s := open(t, cfg)
-	if len(s.levels) == 0 {
+	if len(s.tree.Levels) == 0 {
 		t.Fatal("Badger's levels were not found")
 	}
 	runtime.LockOSThread()

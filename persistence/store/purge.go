@@ -66,7 +66,8 @@ func (s *Store) Purge(ctx context.Context) error {
 	}
 	s.measureTables()
 	defer s.measureTables()
-	switch err := errors.Join(s.purgeTables(ctx, v.ts), s.saveProgress()); {
+	p := purge{Store: s, upTo: v.ts, seen: map[uint64]bool{}, saved: time.Now()}
+	switch err := errors.Join(p.run(ctx), s.saveProgress()); {
 	case errors.Is(err, ErrDamaged):
 		s.cfg.Metrics.Damaged.Inc()
 		return s.failDamaged(err)
@@ -74,14 +75,6 @@ func (s *Store) Purge(ctx context.Context) error {
 		return fmt.Errorf("store: purge: %w", err)
 	}
 	return (&Load{s}).Sync()
-}
-
-func (s *Store) purgeTables(ctx context.Context, upTo uint64) error {
-	if s.tree == nil {
-		return s.purgeByCompaction(ctx, upTo)
-	}
-	p := purge{Store: s, upTo: upTo, seen: map[uint64]bool{}, saved: time.Now()}
-	return p.run(ctx)
 }
 
 // purge is one call of Purge.
@@ -182,7 +175,7 @@ type placed struct {
 
 // remaining returns the tables that the sweep still has to inspect, by their first keys.
 func (p *purge) remaining() (tables []placed) {
-	for i, l := range p.levels {
+	for i, l := range p.tree.Levels {
 		for _, one := range l.Tables() {
 			if !p.seen[one.ID()] && bytes.Compare(lastKey(one), p.purged.Cursor) >= 0 && (p.purged.Sweep == sweepRows || p.recent(one)) {
 				tables = append(tables, placed{one, i})
@@ -234,7 +227,7 @@ func (p *purge) clean(ctx context.Context, one placed) (err error) {
 		}
 	}()
 	n := &inspection{
-		table: one.Table, others: overlapping(p.levels, one.Table), upTo: p.upTo,
+		table: one.Table, others: overlapping(p.tree.Levels, one.Table), upTo: p.upTo,
 		keyMayStay: p.cfg.KeyMayStay, rest: func() { p.rest(ctx) },
 	}
 	wasted, found := p.purged.Wasted[one.ID()], n.changedSince(p.purged.Done)

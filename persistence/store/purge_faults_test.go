@@ -95,7 +95,7 @@ func TestPurgeGivesWayToAStalledCheckpoint(t *testing.T) {
 func TestNumberOfADroppedTableIsReused(t *testing.T) {
 	t.Parallel()
 	s := oneTable(t)
-	old := s.levels[6].Tables()[0]
+	old := s.tree.Levels[6].Tables()[0]
 	must(t, s.tree.WithoutCompactions(func() error {
 		return errors.Join(s.dropTable(6, old), s.awaitRetired(t.Context()))
 	}))
@@ -123,7 +123,7 @@ func TestPurgeKeepsLevel0Together(t *testing.T) {
 	}
 	s := open(t, c)
 	must(t, s.tree.WithoutCompactions(func() error {
-		slices.Reverse(s.levels[0].Tables())
+		slices.Reverse(s.tree.Levels[0].Tables())
 		return nil
 	}))
 	frozen(t, s)

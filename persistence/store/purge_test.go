@@ -268,13 +268,13 @@ func TestPurgeAgainstAModel(t *testing.T) {
 		seeds = 40
 	}
 	for seed := range seeds {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { runPurgeModel(t, seed, blanks) })
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { runPurgeModel(t, seed) })
 	}
 }
 
-func runPurgeModel(t *testing.T, seed uint64, config func(dir string) Config) {
-	m := purgeModel{t: t, rng: rand.New(rand.NewPCG(seed, 1)), config: config, rows: map[string]string{}}
-	m.s = open(t, config(fastDir(t)))
+func runPurgeModel(t *testing.T, seed uint64) {
+	m := purgeModel{t: t, rng: rand.New(rand.NewPCG(seed, 1)), rows: map[string]string{}}
+	m.s = open(t, blanks(fastDir(t)))
 	m.change(4000)
 	toLastLevel(t, m.s)
 	for range 25 {
@@ -285,7 +285,6 @@ func runPurgeModel(t *testing.T, seed uint64, config func(dir string) Config) {
 type purgeModel struct {
 	t      *testing.T
 	rng    *rand.Rand
-	config func(dir string) Config
 	s      *Store
 	rows   map[string]string
 	writes int
@@ -334,7 +333,7 @@ func (m *purgeModel) step() {
 		if m.s.interrupt = nil; m.rng.IntN(2) == 0 {
 			dir := fastDir(m.t)
 			must(m.t, errors.Join(snapshot(m.s.cfg.Dir, dir), m.s.Close(), os.RemoveAll(m.s.cfg.Dir)))
-			m.s = open(m.t, m.config(dir))
+			m.s = open(m.t, blanks(dir))
 		}
 	default:
 		ctx, stop := context.WithCancel(m.t.Context())

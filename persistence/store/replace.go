@@ -69,7 +69,7 @@ func (s *Store) rewriteTable(level int, n *inspection) error {
 	if err != nil {
 		return err
 	}
-	s.levels[level].Replace(old, copied)
+	s.tree.Levels[level].Replace(old, copied)
 	// Badger would delete the file by its name, which is now the copy's.
 	s.retired = append(s.retired, retiredTable{old, func() error { return old.Close(-1) }})
 	return nil
@@ -108,7 +108,7 @@ func (s *Store) dropTable(level int, old *table.Table) error {
 		}
 		return s.syncFailed(err)
 	}
-	s.levels[level].Replace(old)
+	s.tree.Levels[level].Replace(old)
 	s.retired = append(s.retired, retiredTable{old, old.DecrRef})
 	return nil
 }

@@ -105,9 +105,6 @@ func (s *Store) compactionNeed() int64 {
 // followRoom runs the compactors only while the disk has room for a compaction, which writes all its
 // tables before it deletes any. The caller holds writer.
 func (s *Store) followRoom() error {
-	if s.tree == nil {
-		return nil
-	}
 	need := s.compactionNeed()
 	if s.checkFree(0, need) == nil {
 		return s.tree.SetCompactors(compactors)

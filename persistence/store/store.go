@@ -45,9 +45,7 @@ type Store struct {
 	// single one serves every read and sees the newest version of each row. The frozen overlay
 	// hides the rows of a half-written checkpoint.
 	read *badger.Txn
-	// Both are nil with an unknown Badger; see CheckBadger.
-	tree   *unofficial.Tree
-	levels []unofficial.Level // of tree
+	tree *unofficial.Tree
 
 	newest atomic.Uint64 // the highest version whose writing has begun since Open
 	pace   compactionPace
@@ -86,8 +84,11 @@ type Store struct {
 	interrupt func() error            // tests: called after each chunk or purged table; an error ends the Write or Purge
 }
 
+// CheckBadger fails unless the program is built with the one version of Badger that the store works with.
+func CheckBadger() error { return unofficial.Check() }
+
 // Open opens the database in cfg.Dir. Its tables are verified before Badger may
-// touch them.
+// touch them. If CheckBadger fails, so does Open, before it changes a file.
 func Open(cfg Config) (*Store, error) {
 	s, err := openStore(cfg)
 	if errors.Is(err, ErrDamaged) || errors.Is(err, ErrMissing) {
@@ -97,7 +98,7 @@ func Open(cfg Config) (*Store, error) {
 }
 
 func openStore(cfg Config) (*Store, error) {
-	if err := cfg.Validate(); err != nil {
+	if err := cmp.Or(CheckBadger(), cfg.Validate()); err != nil {
 		return nil, err
 	}
 	cfg.setDefaults()
@@ -143,17 +144,7 @@ func openStore(cfg Config) (*Store, error) {
 func openBadger(cfg Config, queue int) (*Store, error) {
 	options := cfg.badger().WithNumMemtables(queue).WithReadOnly(cfg.ReadOnly)
 	guard := newGuard(cfg)
-	var (
-		db   *badger.DB
-		tree *unofficial.Tree
-		err  error
-	)
-	if unknown := cfg.checkBadger(); unknown == nil {
-		db, tree, err = unofficial.Open(options.WithNumCompactors(cfg.compactorsAtOpen()), guard)
-	} else {
-		cfg.Logger.Warn(withLosses(unknown).Error(), "build_with", KnownBadger)
-		db, err = badger.OpenManaged(options)
-	}
+	db, tree, err := unofficial.Open(options.WithNumCompactors(cfg.compactorsAtOpen()), guard)
 	if err != nil {
 		return nil, classifyOpen(cfg.Dir, err)
 	}
@@ -172,10 +163,7 @@ func openBadger(cfg Config, queue int) (*Store, error) {
 	s.eliding = s.empty
 	db.SetDiscardTs(s.ts)
 	guard.opened(db)
-	if tree != nil {
-		s.levels = tree.Levels
-		tree.PaceCompactions(s.paceCompaction)
-	}
+	tree.PaceCompactions(s.paceCompaction)
 	return s, nil
 }
 

@@ -44,7 +44,7 @@ func (v *View) Scan(prefix, from []byte, fn func(key, value []byte) bool) error 
 	if bytes.Compare(from, prefix) < 0 {
 		from = prefix
 	}
-	it, err := v.s.iterate(&pager{levels: v.s.levels}, v.ts, prefix, from)
+	it, err := v.s.iterate(&pager{levels: v.s.tree.Levels}, v.ts, prefix, from)
 	if err != nil {
 		return err
 	}

@@ -3,7 +3,7 @@
 //
 // The tricks are correct for one [Version], and a program that embeds a node can be built with
 // another. A private field can keep its name and change its meaning, and a hook that fires without
-// its counterpart would stop compactions for ever. So [Check] allows all tricks or none.
+// its counterpart would stop compactions for ever. So [Check] refuses every other build.
 //
 // # The tricks
 //
@@ -26,7 +26,7 @@
 // 4. [Level.Replace] edits a level of lc.levels: tables, totalSize and totalStaleSize, under its
 // RWMutex. [Tree.LockManifest] hands out manifest.fp, and [Tree.HasReaders] reads Table.ref. With
 // them, erasure replaces or drops a single table. Replacement, also for trick 3: a DB.CompactTable
-// that rewrites a chosen table. Without the two tricks, erasure calls Flatten, which rewrites every table.
+// that rewrites a chosen table. Without the two tricks, erasure would have to rewrite every table.
 //
 // 5. [Level.Tables] and [Level.Hold] return the open tables, of which DB.Tables gives only a summary.
 // Erasure searches them, and readers load their blocks before Badger meets a page fault, which stalls

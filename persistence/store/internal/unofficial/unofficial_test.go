@@ -12,7 +12,7 @@ import (
 	"github.com/dgraph-io/badger/v4/table"
 )
 
-// A new Badger in go.mod would turn the tricks off in every release, while the tests still use them.
+// A new Badger in go.mod would make every release refuse to start, while the tests still pass.
 func TestGoModHasTheKnownVersion(t *testing.T) {
 	text, err := os.ReadFile("../../../../go.mod")
 	if err != nil {
@@ -37,25 +37,27 @@ func TestCheckVersion(t *testing.T) {
 	}
 	testWithModules := with("v4.99.0", nil)
 	testWithModules.Path += ".test"
+	const replace = ".*Put `replace " + Module + " => " + Module + " " + Version + "`"
 
 	for _, c := range []struct {
 		name  string
 		build *debug.BuildInfo
-		want  string // in the error; empty for none
+		want  string // matches the error; empty for none
 	}{
 		{"the known version", with(Version, nil), ""},
-		{"a later version", with("v4.99.0", nil), "v4.99.0"},
+		{"a later version", with("v4.99.0", nil), "v4.99.0.*" + Version + ".*go get " + Module + "@" + Version},
 		{"replaced with the known version", with("v4.99.0", &debug.Module{Path: Module, Version: Version}), ""},
-		{"replaced with another version", with(Version, &debug.Module{Path: Module, Version: "v4.1.0"}), "v4.1.0"},
-		{"a fork", with(Version, &debug.Module{Path: "example.org/fork", Version: Version}), "example.org/fork"},
-		{"a folder", with(Version, &debug.Module{Path: "../badger", Version: "(devel)"}), "../badger"},
+		{"replaced with another version", with(Version, &debug.Module{Path: Module, Version: "v4.1.0"}), "v4.1.0" + replace},
+		{"a fork", with(Version, &debug.Module{Path: "example.org/fork", Version: Version}), "example.org/fork" + replace},
+		{"a folder", with(Version, &debug.Module{Path: "../badger", Version: "(devel)"}), "../badger" + replace},
+		{"a module of the workspace", with("(devel)", nil), "workspace" + replace},
 		{"no information", nil, "does not record"},
 		{"no modules", &debug.BuildInfo{Path: "example.org/app"}, "does not record"},
 		{"a test without modules", &debug.BuildInfo{Path: "example.org/app.test"}, ""},
 		{"a test with modules", testWithModules, "v4.99.0"},
 	} {
 		err := checkVersion(c.build)
-		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+		if (err == nil) != (c.want == "") || err != nil && !regexp.MustCompile(c.want).MatchString(err.Error()) {
 			t.Errorf("%s: %v, want %q", c.name, err, c.want)
 		}
 	}

@@ -2,7 +2,6 @@ package unofficial
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"runtime/debug"
 	"strings"
@@ -14,7 +13,7 @@ const (
 	Version = "v4.9.6"
 )
 
-// Check returns nil if this program's Badger is the known one, and otherwise says how it differs.
+// Check returns nil if this program's Badger is the known one, and otherwise says how to build it with that one.
 func Check() error {
 	_, err := checkedLayout()
 	return err
@@ -28,7 +27,19 @@ func checkedLayout() (*layout, error) {
 	return badgerLayout()
 }
 
-var errNoVersion = errors.New("the program does not record its version of Badger")
+// wrongBadger is the error for a program that is built with what found describes.
+func wrongBadger(found, remedy string) error {
+	return fmt.Errorf("this program is built with %s, but Rookery keeps data safe only with Badger %s. %s", found, Version, remedy)
+}
+
+// What mends a build.
+const (
+	replaceLine = "replace " + Module + " => " + Module + " " + Version
+	getKnown    = "Run `go get " + Module + "@" + Version + "`, or add `" + replaceLine + "` to go.mod, and build again"
+	replaceCopy = "Put `" + replaceLine + "` into go.mod, remove any other Badger from go.mod and go.work, and build again"
+)
+
+var errNoVersion = wrongBadger("a tool that does not record the version of Badger", "Build it with `go build`, from a go.mod")
 
 // checkVersion judges a program's build information, which may be nil.
 func checkVersion(build *debug.BuildInfo) error {
@@ -42,14 +53,18 @@ func checkVersion(build *debug.BuildInfo) error {
 		if required.Path != Module {
 			continue
 		}
-		built := cmp.Or(required.Replace, required)
-		if built.Path != Module {
-			return fmt.Errorf("the program replaces Badger with %s", strings.TrimSpace(built.Path+" "+built.Version))
+		switch built := cmp.Or(required.Replace, required); {
+		case built.Path != Module:
+			return wrongBadger(built.Path+" "+built.Version+" in the place of Badger", replaceCopy)
+		case built.Version == Version:
+			return nil
+		case built.Version == "(devel)":
+			return wrongBadger("a copy of Badger from its workspace", replaceCopy)
+		case required.Replace != nil:
+			return wrongBadger("Badger "+built.Version, replaceCopy)
+		default:
+			return wrongBadger("Badger "+built.Version, getKnown)
 		}
-		if built.Version != Version {
-			return fmt.Errorf("the program has Badger %s, not %s", built.Version, Version)
-		}
-		return nil
 	}
 	return errNoVersion
 }
