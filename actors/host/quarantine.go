@@ -255,7 +255,10 @@ func (q *quarantine) needs(r *faultRecord) bool {
 		return true
 	}
 	stillActive := r.quarantined() && q.shard.actors.find(r.id) != nil
-	return stillActive || r.owed.any() || r.owed.reprieve != nil || r.batch > q.shard.batches.settled || len(r.followers) > 0
+	hasStoredRows := r.owed.any() || r.owed.reprieve != nil
+	awaitsCommit := r.batch > q.shard.batches.settled
+	gatewaysWait := len(r.followers) > 0
+	return stillActive || hasStoredRows || awaitsCommit || gatewaysWait
 }
 
 // abandon ends the trials and deletions, because their batches may be lost.
