@@ -32,9 +32,12 @@ type Kind struct {
 	BeginEra func(ctx Context, id string) (Output, error)
 	// Deletion lets the operator delete an actor that is quarantined. Optional.
 	Deletion Deletion
-	// Parked returns an effect, or nil, for a step that the host has stored for a quarantined actor. The
+	// Parked returns the effects of a step that the host has stored for a quarantined actor. The
 	// actor will take the step before any request. Optional.
-	Parked func(id string, step *storepb.Step) Effect
+	Parked func(id string, step *storepb.Step) []Effect
+	// ParkedBeforeTick is set if a parked step can postpone what a Tick would delete. The actor then takes
+	// all its parked steps first.
+	ParkedBeforeTick bool
 }
 
 // Kinds is the table of the kinds that a node hosts.

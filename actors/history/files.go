@@ -96,6 +96,17 @@ func (w *Writer) holdFiles(t *thread, rec *Record, entries ...*storepb.Entry) {
 	}
 }
 
+// ParkedHolds implements actor.Kind.Parked for a user. The copy of a sent message holds its files while it is parked,
+// also without history. No review drops such a hold before the user has taken the copy, because the user cannot answer until then.
+func ParkedHolds(user string, step *storepb.Step) (relays []actor.Effect) {
+	m := step.MessageCopy()
+	for _, id := range FilesOf(m) {
+		position := DirectPosition(m.GetTime(), user, m.GetPeer())
+		relays = append(relays, relayHold(id, &storepb.MessageHold{Holder: user, Conversation: m.GetPeer(), Position: position, Sent: m.GetTime() >> 16}))
+	}
+	return relays
+}
+
 // HoldQuery answers Ask.HoldsMedia. A record that has expired counts until it is deleted, because
 // a clock or a setting may yet be corrected.
 type HoldQuery struct {

@@ -81,6 +81,12 @@ func (q *quarantine) givePage(r *faultRecord, t *trial, steps []*storepb.Step) {
 	}
 }
 
+// takesParkedFirst reports whether a due tick must wait for the actor's parked steps.
+func (a *activation) takesParkedFirst() bool {
+	in, inTrial := a.handling.input.(trialInput)
+	return inTrial && a.kind.ParkedBeforeTick && in.record.owed.steps() > 0
+}
+
 // stepInTrial is the last stage of a trialInput.
 func (a *activation) stepInTrial(in trialInput, now uint64) {
 	switch {

@@ -16,6 +16,7 @@
 // that expires therefore only ends at first, and the hold of an earlier message brings it back.
 // The sweep discards an ended id once every shard has said that its outbox has no such hold.
 // Once in each time to live, the sweep asks about every hold, and drops those whose messages are gone.
+// A copy that is parked for its quarantined sender has such a hold too, also without history.
 //
 // A user's uploads actor has the daily quota, and an index for lookups by hash or name. The
 // index may list an id that is gone, so callers ask the file's actor about each result. For

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/history"
 	"github.com/rookery-im/rookery/actors/user/contacts"
 	"github.com/rookery-im/rookery/actors/user/export"
 	"github.com/rookery-im/rookery/actors/user/keys"
@@ -97,7 +98,7 @@ func (k *kind) actorKind() actor.Kind {
 		}
 		return s, nil
 	}
-	return actor.Kind{Name: "user", Reprieves: true, Load: load, Detach: detachUnloaded, BeginEra: k.beginEra, Deletion: forcedDeletion{k}}
+	return actor.Kind{Name: "user", Reprieves: true, Load: load, Detach: detachUnloaded, BeginEra: k.beginEra, Deletion: forcedDeletion{k}, Parked: history.ParkedHolds}
 }
 
 func newKind(set Settings, list []userFeature) *kind {

@@ -1,7 +1,9 @@
 package user
 
 import (
+	"github.com/rookery-im/rookery/actors/history"
 	"github.com/rookery-im/rookery/actors/ranges"
+	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -64,9 +66,20 @@ func (u *State) takeCopy(m *storepb.Step) {
 		return
 	}
 
+	u.renewLateCopy(m)
 	u.index.nextTimeSeen(msg.GetTime())
 	e := &storepb.Entry{Skip: msg.GetDevice(), Expires: m.GetExpires(), OwnTtl: m.GetOwnTtl(), Body: &storepb.Entry_Message{Message: msg}}
 	u.index.append(disappearingOf(u).mark(e, m.GetTargetTime()), 0, nil)
+}
+
+// renewLateCopy renews the files of a copy that a reprieve keeps for longer than the renewal that its recipient has sent.
+func (u *State) renewLateCopy(m *storepb.Step) {
+	msg := m.MessageCopy()
+	isLate := u.ctx.Now > msg.GetTime()>>16+millis(limits.LateCopy) // saves the read of the reprieve
+	if isLate && !m.GetOwnTtl() && u.reprieved() {
+		send := &nodepb.Send{Kind: msg.GetKind(), Payload: msg.GetPayload(), Media: msg.GetMedia()}
+		u.out.Effects = append(u.out.Effects, history.RenewFiles(&u.ctx, u.id, send)...)
+	}
 }
 
 // takeWatermark turns a peer's progress with the user's messages into a receipt.

@@ -15,8 +15,9 @@ const (
 	ParkedInMemory = 256  // steps that arrive during a trial, and that it keeps in memory
 	DeletedPage    = 1024 // rows of a quarantined actor that one batch deletes
 
-	LongestReprieve = TimeToLive // after a quarantine, in which nothing of the user expires by age
-	ReprieveMemory  = time.Hour  // for which the row of a reprieve outlasts it
+	LongestReprieve = TimeToLive  // after a quarantine, in which nothing of the user expires by age
+	ReprieveMemory  = time.Hour   // for which the row of a reprieve outlasts it
+	LateCopy        = time.Minute // after which a parked copy of a sent message renews its files when it arrives
 
 	StuckSeconds = 5 // for which one call into an actor may compute, before the node is unhealthy
 )
