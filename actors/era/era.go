@@ -71,7 +71,7 @@ type converter struct {
 	ctx     actor.Context
 	kinds   actor.Kinds
 	shards  map[uint32]actor.ShardRows
-	pending []*storepb.Step   // relayed, and not delivered yet
+	pending stepQueue         // relayed, and not delivered yet
 	given   map[uint32]uint64 // the last number in each shard's outbox to itself
 
 	call      guard.Call
@@ -87,7 +87,7 @@ func Begin(cfg Config) error {
 	}
 	c := &converter{
 		Config: cfg, ctx: contextAt(cfg.Now), kinds: allKinds(cfg.ShardOf), shards: map[uint32]actor.ShardRows{}, given: map[uint32]uint64{},
-		skipped: map[place]*storepb.QuarantineRow{},
+		pending: stepQueue{store: cfg.Store}, skipped: map[place]*storepb.QuarantineRow{},
 	}
 	c.ctx.Era, c.ctx.Expiry, c.ctx.Lag = era, c.ctx.Now-cfg.Lag, cfg.Lag
 	for n := uint32(1); n <= cfg.Shards; n++ {
@@ -97,7 +97,7 @@ func Begin(cfg Config) error {
 		c.readParked, c.readOutbox, c.resetShard, c.eraseDerived, c.deliver,
 		c.eachActor(c.loadGroup), c.eachActor(c.convertGroup), c.eachActor(c.convertUser),
 		c.eachActor(c.eraseHolds), c.mergeTakedowns, c.eachActor(c.takeDown), c.eachActor(c.convertFile),
-		c.endConversion, c.eachActor(c.holdFiles), c.storeSkipped,
+		c.endConversion, c.eachActor(c.holdFiles), c.holdParkedFiles, c.storeSkipped,
 	} {
 		for n := uint32(1); n <= cfg.Shards; n++ {
 			if err := step(n); err != nil {
@@ -134,14 +134,14 @@ func wrongClock(now time.Time) error {
 
 func (c *converter) rowsOf(id string) actor.Rows { return c.shards[c.ShardOf(id)].Local(id) }
 
-// resetShard stores the era, and empties outbox, inbox and quarantine. Jobs keep their numbers: a job's id includes its time.
+// resetShard stores the era, and erases the numbers of outbox, inbox and quarantine. Jobs keep their numbers: a job's id includes its time.
 func (c *converter) resetShard(n uint32) error {
 	space := mailbox.Space{Shard: n}
 	if was, err := host.ReadEra(c.shards[n]); err != nil || was >= c.ctx.Era {
 		return cmp.Or(err, wrongClock(c.Now))
 	}
 	c.Store.Put(space.Key("", mailbox.Era), mailbox.U32(uint32(c.ctx.Era)))
-	for _, kind := range []mailbox.Kind{mailbox.Outbox, mailbox.OutboxNumber, mailbox.Inbox, mailbox.Quarantine, mailbox.Parked} {
+	for _, kind := range []mailbox.Kind{mailbox.OutboxNumber, mailbox.Inbox, mailbox.Quarantine} {
 		if err := Erase(c.Store, space.Key("", kind)); err != nil {
 			return err
 		}

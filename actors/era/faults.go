@@ -53,12 +53,11 @@ func (c *converter) convert(n uint32, id string, code func() (actor.Output, erro
 
 func (c *converter) isSkipped(n uint32, id string) bool { return c.skipped[place{n, id}] != nil }
 
-// readParked collects the steps that waited for quarantined actors. They are older than those in the outboxes.
+// readParked moves into the queue the steps that waited for quarantined actors. They are older than those in the outboxes.
 func (c *converter) readParked(n uint32) error {
-	return c.shards[n].Scan(byte(mailbox.Parked), nil, nil, func(_, value []byte) error {
-		step := &storepb.Step{}
-		c.pending = append(c.pending, step)
-		return step.UnmarshalVT(value)
+	return c.eachStep(n, mailbox.Parked, func(suffix []byte, step *storepb.Step) error {
+		c.Store.Delete(mailbox.Space{Shard: n}.Key("", mailbox.Parked, suffix...))
+		return c.pending.push(step)
 	})
 }
 

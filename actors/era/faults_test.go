@@ -68,6 +68,22 @@ func TestFaultyUserKeepsRowsAndSteps(t *testing.T) {
 	}
 }
 
+// A restore builds the holds of files again, and must not forget a copy that stays parked.
+func TestParkedCopyHoldsItsFileAfterARestore(t *testing.T) {
+	rows, id := rowMap{}, ident.NewMediaID([]byte("photo"))
+	idKey := home.Key(ident.ActorOfMedia(id), 'I', []byte(id)...)
+	rows.set(idKey, &storepb.MediaRow{Owner: "bob"})
+	rows[string(home.Key("bob", mailbox.Account))] = []byte{0xff}
+	message := &storepb.Message{From: "bob", Peer: "ann", Time: 1 << 16, Media: []string{id}}
+	rows.set(home.Key("", mailbox.Parked, mailbox.ParkedSuffix("bob", 0)...), &storepb.Step{To: "bob", Body: &storepb.Step_Copy{Copy: message}})
+
+	rows.restore(t, 0)
+	var row storepb.MediaRow
+	if err := row.UnmarshalVT(rows[string(idKey)]); err != nil || row.GetNextMessage()-row.GetFirstMessage() != 1 {
+		t.Errorf("the id's row is %v: %v", &row, err)
+	}
+}
+
 // A backup from during or after a quarantine keeps the messages that are overdue. The rows are those of level 13, and must never change.
 func TestReprieveOutlastsARestore(t *testing.T) {
 	for row, kept := range map[string]bool{

@@ -8,6 +8,7 @@ import (
 	"github.com/rookery-im/rookery/actors/media"
 	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/persistence/mailbox"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
 func (c *converter) eraseHolds(n uint32, id string) error {
@@ -31,4 +32,17 @@ func (c *converter) holdFiles(n uint32, id string) error {
 		return nil
 	}
 	return c.try(n, id, func() (actor.Output, error) { return history.AllHolds(c.ctx, id, c.rowsOf(id)) })
+}
+
+// holdParkedFiles sends the holds of the copies that stay parked.
+func (c *converter) holdParkedFiles(n uint32) error {
+	err := c.eachStep(n, mailbox.Parked, func(_ []byte, step *storepb.Step) error {
+		return c.try(n, step.GetTo(), func() (actor.Output, error) {
+			return actor.Output{Effects: history.ParkedHolds(step.GetTo(), step)}, nil
+		})
+	})
+	if err != nil {
+		return err
+	}
+	return c.deliver(n)
 }

@@ -41,7 +41,7 @@ func (c *converter) convertGroup(n uint32, id string) error {
 	for _, shard := range slices.Sorted(maps.Keys(branches)) {
 		err = cmp.Or(err, c.convertBranch(shard, id))
 	}
-	c.pending = append(c.pending, unlisted...)
+	err = cmp.Or(err, c.pending.push(unlisted...))
 
 	converted := func(shard uint32) bool { return !c.isSkipped(shard, branch.ID(id)) }
 	beginEra := func() (actor.Output, error) { return group.BeginEra(c.ctx, id, c.rowsOf(id), converted) }

@@ -12,9 +12,10 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// readOutbox collects the steps of a shard that their destinations have not taken.
+// readOutbox empties a shard's outbox, and moves into the queue the steps that their destinations have not taken.
 func (c *converter) readOutbox(n uint32) error {
-	return c.shards[n].Scan(byte(mailbox.Outbox), nil, nil, func(suffix, value []byte) error {
+	return c.eachStep(n, mailbox.Outbox, func(suffix []byte, step *storepb.Step) error {
+		c.Store.Delete(mailbox.Space{Shard: n}.Key("", mailbox.Outbox, suffix...))
 		if len(suffix) != 12 || c.shards[binary.BigEndian.Uint32(suffix)] == nil {
 			return fmt.Errorf("damaged: an outbox row has the key %x", suffix)
 		}
@@ -23,17 +24,19 @@ func (c *converter) readOutbox(n uint32) error {
 		if err = cmp.Or(err, taken.UnmarshalVT(mark)); err != nil || binary.BigEndian.Uint64(suffix[4:]) <= taken.GetNumber() {
 			return err
 		}
-		step := &storepb.Step{}
-		c.pending = append(c.pending, step)
-		return step.UnmarshalVT(value)
+		return c.pending.push(step)
 	})
 }
 
 // deliver delivers the pending steps of all shards, and those that they cause.
 func (c *converter) deliver(uint32) error {
-	for ; len(c.pending) > 0; c.pending = c.pending[1:] {
-		if err := cmp.Or(c.deliverStep(c.pending[0]), c.Yield()); err != nil {
-			return fmt.Errorf("a step for %s: %w", c.pending[0].GetTo(), err)
+	for !c.pending.empty() {
+		step, err := c.pending.pop()
+		if err != nil {
+			return err
+		}
+		if err := cmp.Or(c.deliverStep(step), c.Yield()); err != nil {
+			return fmt.Errorf("a step for %s: %w", step.GetTo(), err)
 		}
 	}
 	return nil
@@ -94,7 +97,9 @@ func (c *converter) write(n uint32, out actor.Output) error {
 	}
 	for _, e := range out.Effects {
 		if relay, ok := e.(actor.Relay); ok {
-			c.pending = append(c.pending, relay.Step)
+			if err := c.pending.push(relay.Step); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

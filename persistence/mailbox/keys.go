@@ -52,6 +52,10 @@ const (
 // and a number of 4 bytes as its value.
 const Era Kind = 'E'
 
+// Undelivered is the kind of the first shard's own rows that exist only while a restore runs. The suffix is
+// a number of 8 bytes, and the value a Step.
+const Undelivered Kind = 'U'
+
 // Kinds of a shard's own rows for quarantined actors. They are not Reserved.
 const (
 	Quarantine Kind = 'Q' // actor id: QuarantineRow
