@@ -42,6 +42,7 @@
 //   - message: the message replyTo must stay out of the vault.
 //   - chat, oldest: the conversation up to time must stay out, except its last timer, because the user has
 //     cleared the conversation or the vault was full.
+//   - replaced: a timer with this time must stay out, because a timer with an earlier time has followed it.
 //   - cannotRead, canRead: whether the user in unreadableFor can read the message replyTo. canRead is final.
 //   - mark: the mark named replyTo has the value order. The highest value counts.
 package vault

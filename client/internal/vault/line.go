@@ -64,6 +64,8 @@ const (
 	forgetMessage role = "message"
 	forgetChat    role = "chat"
 	forgetOldest  role = "oldest"
+	// forgetTimer removes the timers with its time, which a wrong clock has dated ahead.
+	forgetTimer role = "replaced"
 	// These say whether the user in UnreadableFor can read the message ReplyTo. canRead is final.
 	cannotRead = role(e2ee.CannotRead)
 	canRead    = role(e2ee.CanRead)

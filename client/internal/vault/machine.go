@@ -74,6 +74,8 @@ type Machine struct {
 	calls    map[uint64]func(Answer)
 	newCalls []Call
 	finished bool // a request has got its result
+
+	timers map[e2ee.Conversation][]*line // the cache of timersOf, or nil
 }
 
 // Split separates this package's records from those of package e2ee.
@@ -182,6 +184,7 @@ func (m *Machine) setManifest(v *manifest) {
 }
 
 func (m *Machine) setIndex(id string, x *index) {
+	m.timers = nil
 	if x == nil {
 		delete(m.indexes, id)
 		delete(m.files.cache, id)

@@ -31,18 +31,27 @@ func (m *Machine) Record(item e2ee.Item, time uint64) {
 			m.add(newLine(fields{ID: id, Conversation: n.Conversation, From: m.self, Time: at, ReplyTo: n.ID, UnreadableFor: []string{user}, Note: role(n.Type)}))
 		}
 	}
+	l := m.lineOf(item, time)
+	if l != nil && !item.Replaces { // a repair arrives out of order
+		m.correctTimers(l)
+	}
+	m.add(l)
+}
+
+// lineOf returns nil for an item that the vault does not keep.
+func (m *Machine) lineOf(item e2ee.Item, time uint64) *line {
 	in := item.Entry
 	if in == nil || in.GroupEvent || in.Kind == e2ee.KindEncrypted || m.device.IsChannel(in.Conversation.Group) {
-		return
+		return nil
 	}
 	var kind any = in.Kind
 	if in.Kind >= 0 && int(in.Kind) < len(kinds) {
 		kind = kinds[in.Kind]
 	}
-	m.add(newLine(fields{
+	return newLine(fields{
 		ID: in.ID, Conversation: in.Conversation, From: in.From, Order: number(in.Order), Time: number(time),
 		Kind: kind, ReplyTo: in.ReplyTo, Payload: in.Payload, Mentions: in.Mentions, RemovedBy: in.RemovedBy, Protection: cmp.Or(item.Protection, e2ee.Plain),
-	}))
+	})
 }
 
 // RecordSent is Record for a message of this device that the server has accepted.
@@ -56,10 +65,13 @@ func (m *Machine) RecordSent(o e2ee.Outgoing, order, time uint64, encrypted bool
 
 // AdoptTimer records a timer that the server has named, as a message from the group or the peer.
 func (m *Machine) AdoptTimer(chat e2ee.Conversation, seconds uint32, time uint64) {
-	m.Record(e2ee.Item{Entry: &e2ee.Incoming{
+	if !m.recording() {
+		return
+	}
+	m.add(m.lineOf(e2ee.Item{Entry: &e2ee.Incoming{
 		ID: fmt.Sprintf("00000000-0000-8000-%04x-%012x", time>>48, time&(1<<48-1)), From: e2ee.Address{User: cmp.Or(chat.Group, chat.User)},
 		Conversation: chat, Kind: e2ee.KindControl, Payload: fmt.Appendf(nil, `{"timer":{"seconds":%d}}`, seconds),
-	}}, time)
+	}}, time))
 }
 
 // withReadability applies the notes to the user's own messages, and leaves all notes out.
@@ -91,6 +103,9 @@ func withReadability(all []*line) []*line {
 
 func (m *Machine) add(all ...*line) {
 	m.mustPrune = m.mustPrune || slices.ContainsFunc(all, func(l *line) bool { return l != nil && l.role == deletion && !m.pending.known[l.identity()] })
+	if slices.ContainsFunc(all, func(l *line) bool { return l != nil && (l.role == timer || l.role == forgetTimer) }) {
+		m.timers = nil
+	}
 	if dropped := m.pending.add(all); dropped > 0 {
 		m.state.Dropped, m.changed = m.state.Dropped+dropped, true
 	}

@@ -16,10 +16,16 @@ type rules struct {
 	forgotten map[target]bool
 	cleared   map[e2ee.Conversation]*line
 	timers    map[e2ee.Conversation][]*line // oldest first
+	replaced  map[moment]bool               // the timers that no longer count
 
 	// These are the messages that apply has removed or emptied. Their amendments follow them.
 	removed map[identity]bool
 	touched map[target]bool
+}
+
+type moment struct {
+	chat e2ee.Conversation
+	time number
 }
 
 // anyAuthor stands for the user in the target of an admin's deletion. It is no user id.
@@ -28,7 +34,7 @@ const anyAuthor = "*"
 func newRules(all []*line, now int64) *rules {
 	r := &rules{
 		now: now, deletions: map[identity][]*line{}, forgotten: map[target]bool{}, cleared: map[e2ee.Conversation]*line{},
-		timers: map[e2ee.Conversation][]*line{}, removed: map[identity]bool{}, touched: map[target]bool{},
+		timers: map[e2ee.Conversation][]*line{}, replaced: map[moment]bool{}, removed: map[identity]bool{}, touched: map[target]bool{},
 	}
 	for _, l := range all {
 		switch chat := l.Conversation; {
@@ -41,16 +47,23 @@ func newRules(all []*line, now int64) *rules {
 			r.deletions[id] = append(r.deletions[id], l)
 		case l.role == timer:
 			r.timers[chat] = append(r.timers[chat], l)
+		case l.role == forgetTimer:
+			r.replaced[moment{chat, l.Time}] = true
 		case l.role == forgetMessage:
 			r.forgotten[l.target()] = true
 		case (l.role == forgetChat || l.role == forgetOldest) && l.Time > r.clearedUpTo(chat):
 			r.cleared[chat] = l
 		}
 	}
-	for _, timers := range r.timers {
+	for chat, timers := range r.timers {
 		slices.SortFunc(timers, func(a, b *line) int { return cmp.Compare(a.Time, b.Time) })
+		r.timers[chat] = slices.DeleteFunc(timers, r.isReplaced)
 	}
 	return r
+}
+
+func (r *rules) isReplaced(timer *line) bool {
+	return r.replaced[moment{timer.Conversation, timer.Time}]
 }
 
 func (r *rules) clearedUpTo(chat e2ee.Conversation) number {
@@ -132,7 +145,7 @@ func (r *rules) leaves(l *line) bool {
 		return false
 	case l.role == timer: // clearing a conversation does not turn its timer off
 		last := r.timerBefore(chat, r.clearedUpTo(chat)+1)
-		return r.isCleared(l) && (!l.isRule() || last != nil && l.Time < last.Time)
+		return r.isReplaced(l) || r.isCleared(l) && (!l.isRule() || last != nil && l.Time < last.Time)
 	case !l.amends():
 		return l.Time < r.clearedUpTo(chat)
 	}
