@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { StoredEvent } from "../../src/index.js";
 import { record } from "../../src/chats/rules/record.js";
-import { replayTimers } from "../../src/chats/rules/replay.js";
+import { replay, replayTimers } from "../../src/chats/rules/replay.js";
 import { adoptTimers, missingTimers, oweTimerOnJoining, untoldTimer } from "../../src/chats/rules/timers.js";
 import { from, having, History, said, stamp, text } from "./testing.js";
 
@@ -25,6 +25,22 @@ await test("a timer with a wrong date covers the messages that arrive after it, 
     ["m1", "m3", "m5"].map((id) => history.message(id).expiresAt),
     [undefined, 63_000, undefined],
   );
+});
+
+await test("a history leaves out a timer with a wrong date that a newer one has replaced", async () => {
+  const [old, restored] = [new History(), new History()];
+  const nextYear = Math.floor(Date.now() / 1000) + 365 * 86_400;
+  await old.add(having(stamp(nextYear), from("bob", 1, { type: "timer", seconds: 60 })));
+  await old.add(from("bob", 2, { type: "timer", seconds: 0 }));
+  const passed = replay([...old.messages.values()], () => "", { user: "me", chatOf: (id) => old.chats.get(id) });
+  await record(
+    restored,
+    passed.map((message) => ({ type: "message", message })),
+    "import",
+  );
+  await restored.add(having(stamp(nextYear + 1), said(3)));
+  assert.equal(restored.message("m3").expiresAt, undefined);
+  assert.deepEqual(restored.shown(), ["m2", "m3"]);
 });
 
 await test("the server names a group's earlier timer once, and not for older messages", async () => {

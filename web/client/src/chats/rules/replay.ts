@@ -4,7 +4,7 @@ import { isContent, isPlaceholder, isSuspect, textOf } from "./kinds.js";
 import { byPosition, clockOf, senderOf, timeOf } from "./positions.js";
 import { sentChange } from "./reports.js";
 import type { Amendment, Chat, Message } from "./rows.js";
-import { adoptedId } from "./timers.js";
+import { adoptedId, isDroppedTimer } from "./timers.js";
 
 interface Own {
   user: string;
@@ -14,7 +14,7 @@ interface Own {
 /** The changes of `own.user` keep their ids, because recipients may yet report them. */
 export function replay(messages: Message[], newId: () => string, own?: Own): Accepted[] {
   return messages
-    .filter(mayPassOn)
+    .filter((message) => mayPassOn(message) && !isDroppedTimer(own?.chatOf(message.chat), message))
     .sort(byPosition)
     .flatMap((message) => replayOne(message, newId, own));
 }

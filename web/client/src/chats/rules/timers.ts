@@ -4,7 +4,7 @@ import { isGroup } from "../../ids.js";
 import type { GroupTimer } from "../../types.js";
 import { isNotice } from "./kinds.js";
 import { hasMark } from "./marks.js";
-import { byPosition, chatEnd, shiftClock, timeOf } from "./positions.js";
+import { byPosition, chatEnd, clockOf, shiftClock, timeOf } from "./positions.js";
 import type { Chat, Marks, Message, Records, Timers } from "./rows.js";
 
 const maxTimers = 64;
@@ -37,6 +37,12 @@ export function timerAhead(chat: Timers, time: number): number | undefined {
 /** A new timer of this time replaces those with a wrong date, which would otherwise count as later. */
 export function dropTimersAhead(chat: Timers, time: number): void {
   chat.timers = chat.timers.filter((timer) => !isAhead(timer, time));
+}
+
+/** Whether a message is a timer that `dropTimersAhead` has replaced. Another device would take it for the later one. */
+export function isDroppedTimer(chat: Timers | undefined, { body, position }: Message): boolean {
+  if (body.type !== "timer" || !chat?.timers[0]) return false;
+  return position > chat.timers[0].position && !hasTimer(chat, clockOf(position)); // `maxTimers` drops older ones
 }
 
 export function hasTimer(chat: Timers, clock: string): boolean {
