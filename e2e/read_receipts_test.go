@@ -76,6 +76,7 @@ func TestReadReceiptsCanBeTurnedOff(t *testing.T) {
 	two.expectStatus(204, "POST "+views, phone, "")
 	three.awaitBody(views, alice, `"users":[]`)
 
+	send("bob") // the phone reads this message while it is offline
 	for _, s := range c.nodes {
 		s.kill()
 	}
@@ -88,12 +89,13 @@ func TestReadReceiptsCanBeTurnedOff(t *testing.T) {
 	c.awaitReplicated()
 	setPrivacy(`{"readReceipts":"EVERYONE"}`)
 	read("alice", 2) // as a device that repeats its last read
+	read("alice", 3)
 	send("bob")
 	two.expectStatus(204, "POST /v1/messages/ack", phone, fmt.Sprintf(`{"seq":%q}`, two.expectStatus(200, "GET /v1/messages", phone, "")["next"]))
-	aliceLearns(3, 1)
+	aliceLearns(4, 1)
 
-	read("alice", 3)
-	aliceLearns(3, 3)
+	read("alice", 4)
+	aliceLearns(4, 4)
 	two.expectStatus(204, "POST "+views, phone, "")
 	three.awaitBody(views, alice, `"users":["bob"]`)
 }

@@ -57,7 +57,7 @@ func (cs *conversations) readUpTo(d *device, m *nodepb.Read, path string) *nodep
 
 // moveRead raises the read watermark, and tells those who may know.
 func (cs *conversations) moveRead(d *device, c *conv, order uint64) {
-	reported := cs.reportsReads(c)
+	reported := cs.reportsRead(c, order)
 	if reported {
 		c.withheld = 0
 	} else {
@@ -81,10 +81,28 @@ func (cs *conversations) moveRead(d *device, c *conv, order uint64) {
 	}
 }
 
-// reportsReads applies privacy.readReceipts. It does not hold in a group, nor in the user's chat
-// with itself, where the receipt is for its own devices.
-func (cs *conversations) reportsReads(c *conv) bool {
-	return c.group != nil || c.peer == cs.u.id || cs.u.account.GetProfile().GetReadReceipts() == storepb.Profile_EVERYONE
+// reportsRead applies privacy.readReceipts. The setting does not hold in a group, nor in the user's
+// chat with itself, where the receipt is for its own devices.
+//
+// A device may send a read long after the user has read. So a read is reported only if its message
+// came after receipts were last turned on: the user may have read an earlier one while they were off.
+func (cs *conversations) reportsRead(c *conv, order uint64) bool {
+	if c.group != nil || c.peer == cs.u.id {
+		return true
+	}
+	p := cs.u.account.GetProfile()
+	cameInPeriod := c.receiptsPeriod == p.GetReceiptsPeriod() && order > c.beforePeriod
+	return p.GetReadReceipts() == storepb.Profile_EVERYONE && cameInPeriod
+}
+
+// enterReceiptsPeriod runs before a message gets its order. If the message is the conversation's first
+// since receipts were turned on, the conversation notes where the earlier messages end. Turning
+// receipts on cannot do that, because a user has any number of conversations.
+func (cs *conversations) enterReceiptsPeriod(c *conv) {
+	if period := cs.u.account.GetProfile().GetReceiptsPeriod(); c.receiptsPeriod != period {
+		c.receiptsPeriod, c.beforePeriod = period, c.lastOrder
+		cs.u.index.progress(nil, nil, c.peer)
+	}
 }
 
 // readsUnseen reports whether a read covers a message that this session was not given, and that

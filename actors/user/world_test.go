@@ -541,7 +541,7 @@ func describeConv(c *conv) string {
 	for _, r := range []receipt{c.theirs, c.ours} {
 		out = append(out, fmt.Sprint(r.seq, r.delivered, r.read, r.undelivered, r.silent))
 	}
-	return fmt.Sprint(c.lastOrder, c.delivered, c.read, c.withheld, c.silent, c.undelivered, c.open, c.entries, c.bytes, out)
+	return fmt.Sprint(c.lastOrder, c.delivered, c.read, c.withheld, c.receiptsPeriod, c.beforePeriod, c.silent, c.undelivered, c.open, c.entries, c.bytes, out)
 }
 
 // messageID is a short name as a stored id.

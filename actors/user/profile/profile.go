@@ -5,6 +5,7 @@ import (
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/user/plug"
 	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/feature"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -60,8 +61,11 @@ func (f Feature) patch(ask *nodepb.Ask) {
 	if m.Groups != nil {
 		p.Groups = m.GetGroups()
 	}
-	if m.ReadReceipts != nil {
+	if m.ReadReceipts != nil && m.GetReadReceipts() != p.GetReadReceipts() {
 		p.ReadReceipts = m.GetReadReceipts()
+		if p.GetReadReceipts() == storepb.Profile_EVERYONE && f.user.Context().Level >= feature.ReceiptsPeriods {
+			p.ReceiptsPeriod++
+		}
 	}
 	if m.Data != nil {
 		p.Data = m.GetData()

@@ -2336,9 +2336,13 @@ type Watermark struct {
 	Dismissed []*Range `protobuf:"bytes,20,rep,name=dismissed,proto3" json:"dismissed,omitempty"`
 	// timed, in a row, are acked orders above read that a timer ends.
 	Timed []*TimedRange `protobuf:"bytes,21,rep,name=timed,proto3" json:"timed,omitempty"`
-	// withheld, in a row, is how far read has moved with read receipts
-	// turned off since it last moved with them on. The sender is told read minus withheld.
-	Withheld      uint64 `protobuf:"varint,22,opt,name=withheld,proto3" json:"withheld,omitempty"`
+	// withheld, in a row, is how far read has moved since the last
+	// read that was reported. The sender is told read minus withheld.
+	Withheld uint64 `protobuf:"varint,22,opt,name=withheld,proto3" json:"withheld,omitempty"`
+	// receipts_period, in a row, is Profile.receipts_period when the last message was accepted.
+	ReceiptsPeriod uint32 `protobuf:"varint,23,opt,name=receipts_period,json=receiptsPeriod,proto3" json:"receipts_period,omitempty"`
+	// before_period, in a row, is the last order that was given before that period.
+	BeforePeriod  uint64 `protobuf:"varint,24,opt,name=before_period,json=beforePeriod,proto3" json:"before_period,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2481,6 +2485,20 @@ func (x *Watermark) GetTimed() []*TimedRange {
 func (x *Watermark) GetWithheld() uint64 {
 	if x != nil {
 		return x.Withheld
+	}
+	return 0
+}
+
+func (x *Watermark) GetReceiptsPeriod() uint32 {
+	if x != nil {
+		return x.ReceiptsPeriod
+	}
+	return 0
+}
+
+func (x *Watermark) GetBeforePeriod() uint64 {
+	if x != nil {
+		return x.BeforePeriod
 	}
 	return 0
 }
@@ -3092,9 +3110,11 @@ type Profile struct {
 	Groups Profile_Privacy `protobuf:"varint,17,opt,name=groups,proto3,enum=rookery.store.v1.Profile_Privacy" json:"groups,omitempty"`
 	// read_receipts is EVERYONE or NOBODY. It says who learns what the
 	// user reads in direct conversations, and which status posts the user views.
-	ReadReceipts  Profile_Privacy `protobuf:"varint,18,opt,name=read_receipts,json=readReceipts,proto3,enum=rookery.store.v1.Profile_Privacy" json:"read_receipts,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ReadReceipts Profile_Privacy `protobuf:"varint,18,opt,name=read_receipts,json=readReceipts,proto3,enum=rookery.store.v1.Profile_Privacy" json:"read_receipts,omitempty"`
+	// receipts_period counts how often read_receipts has gone back to EVERYONE.
+	ReceiptsPeriod uint32 `protobuf:"varint,19,opt,name=receipts_period,json=receiptsPeriod,proto3" json:"receipts_period,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Profile) Reset() {
@@ -3181,6 +3201,13 @@ func (x *Profile) GetReadReceipts() Profile_Privacy {
 		return x.ReadReceipts
 	}
 	return Profile_EVERYONE
+}
+
+func (x *Profile) GetReceiptsPeriod() uint32 {
+	if x != nil {
+		return x.ReceiptsPeriod
+	}
+	return 0
 }
 
 // SeenRow: when a device was last online.
@@ -6045,7 +6072,7 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\aResults\x12\x10\n" +
 	"\x03ids\x18\x01 \x01(\fR\x03ids\x12\x16\n" +
 	"\x06orders\x18\x02 \x03(\x04R\x06orders\x12\x14\n" +
-	"\x05times\x18\x03 \x03(\x04R\x05times\"\xa8\x04\n" +
+	"\x05times\x18\x03 \x03(\x04R\x05times\"\xf6\x04\n" +
 	"\tWatermark\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12\x1c\n" +
 	"\tdelivered\x18\x02 \x01(\x04R\tdelivered\x12\x12\n" +
@@ -6065,7 +6092,9 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x06silent\x18\r \x01(\x04R\x06silent\x125\n" +
 	"\tdismissed\x18\x14 \x03(\v2\x17.rookery.store.v1.RangeR\tdismissed\x122\n" +
 	"\x05timed\x18\x15 \x03(\v2\x1c.rookery.store.v1.TimedRangeR\x05timed\x12\x1a\n" +
-	"\bwithheld\x18\x16 \x01(\x04R\bwithheld\"J\n" +
+	"\bwithheld\x18\x16 \x01(\x04R\bwithheld\x12'\n" +
+	"\x0freceipts_period\x18\x17 \x01(\rR\x0ereceiptsPeriod\x12#\n" +
+	"\rbefore_period\x18\x18 \x01(\x04R\fbeforePeriod\"J\n" +
 	"\n" +
 	"TimedRange\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\x04R\x05first\x12\x12\n" +
@@ -6126,7 +6155,7 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x05purge\x18\xa2\x02 \x01(\v2\x17.rookery.store.v1.PurgeR\x05purge\x12(\n" +
 	"\x0fevicted_devices\x18\x98\x02 \x03(\x06R\x0eevictedDevices\x12 \n" +
 	"\vmany_groups\x18\xac\x02 \x01(\rR\n" +
-	"manyGroups\"\xe9\x02\n" +
+	"manyGroups\"\x92\x03\n" +
 	"\aProfile\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\apicture\x18\x02 \x01(\tR\apicture\x12\x14\n" +
@@ -6135,7 +6164,8 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x04data\x18\x1c \x01(\tR\x04data\x12\x10\n" +
 	"\x03bot\x18\x1d \x01(\bR\x03bot\x129\n" +
 	"\x06groups\x18\x11 \x01(\x0e2!.rookery.store.v1.Profile.PrivacyR\x06groups\x12F\n" +
-	"\rread_receipts\x18\x12 \x01(\x0e2!.rookery.store.v1.Profile.PrivacyR\freadReceipts\"1\n" +
+	"\rread_receipts\x18\x12 \x01(\x0e2!.rookery.store.v1.Profile.PrivacyR\freadReceipts\x12'\n" +
+	"\x0freceipts_period\x18\x13 \x01(\rR\x0ereceiptsPeriod\"1\n" +
 	"\aPrivacy\x12\f\n" +
 	"\bEVERYONE\x10\x00\x12\f\n" +
 	"\bCONTACTS\x10\x01\x12\n" +

@@ -2443,6 +2443,20 @@ func (m *Watermark) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.BeforePeriod != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.BeforePeriod))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xc0
+	}
+	if m.ReceiptsPeriod != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ReceiptsPeriod))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xb8
+	}
 	if m.Withheld != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Withheld))
 		i--
@@ -3187,6 +3201,13 @@ func (m *Profile) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		dAtA[i] = 0x1
 		i--
 		dAtA[i] = 0xe2
+	}
+	if m.ReceiptsPeriod != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ReceiptsPeriod))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0x98
 	}
 	if m.ReadReceipts != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ReadReceipts))
@@ -6703,6 +6724,12 @@ func (m *Watermark) SizeVT() (n int) {
 	if m.Withheld != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.Withheld))
 	}
+	if m.ReceiptsPeriod != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.ReceiptsPeriod))
+	}
+	if m.BeforePeriod != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.BeforePeriod))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -6943,6 +6970,9 @@ func (m *Profile) SizeVT() (n int) {
 	}
 	if m.ReadReceipts != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.ReadReceipts))
+	}
+	if m.ReceiptsPeriod != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.ReceiptsPeriod))
 	}
 	l = len(m.Data)
 	if l > 0 {
@@ -13327,6 +13357,44 @@ func (m *Watermark) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 23:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ReceiptsPeriod", wireType)
+			}
+			m.ReceiptsPeriod = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.ReceiptsPeriod |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 24:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field BeforePeriod", wireType)
+			}
+			m.BeforePeriod = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.BeforePeriod |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -14944,6 +15012,25 @@ func (m *Profile) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.ReadReceipts |= Profile_Privacy(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 19:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ReceiptsPeriod", wireType)
+			}
+			m.ReceiptsPeriod = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.ReceiptsPeriod |= uint32(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
