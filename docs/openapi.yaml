@@ -2235,6 +2235,7 @@ paths:
           headers:
             ETag: { $ref: "#/components/headers/ETag" }
             Cache-Control: { $ref: "#/components/headers/CacheControl" }
+            X-Accel-Expires: { $ref: "#/components/headers/AccelExpires" }
             Content-Disposition: { $ref: "#/components/headers/ContentDisposition" }
             Content-Security-Policy: { $ref: "#/components/headers/ContentSecurityPolicy" }
             Accept-Ranges: { $ref: "#/components/headers/AcceptRanges" }
@@ -2244,6 +2245,7 @@ paths:
           headers:
             ETag: { $ref: "#/components/headers/ETag" }
             Cache-Control: { $ref: "#/components/headers/CacheControl" }
+            X-Accel-Expires: { $ref: "#/components/headers/AccelExpires" }
             Content-Disposition: { $ref: "#/components/headers/ContentDisposition" }
             Content-Security-Policy: { $ref: "#/components/headers/ContentSecurityPolicy" }
             Accept-Ranges: { $ref: "#/components/headers/AcceptRanges" }
@@ -2254,6 +2256,7 @@ paths:
           headers:
             ETag: { $ref: "#/components/headers/ETag" }
             Cache-Control: { $ref: "#/components/headers/CacheControl" }
+            X-Accel-Expires: { $ref: "#/components/headers/AccelExpires" }
             Content-Disposition: { $ref: "#/components/headers/ContentDisposition" }
             Content-Security-Policy: { $ref: "#/components/headers/ContentSecurityPolicy" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
@@ -4294,7 +4297,8 @@ components:
       schema: { type: string, pattern: "^Bearer " }
     Location: { description: "The path of what was created. Behind a path prefix it may be relative to the request's URL.", required: true, schema: { type: string, pattern: "(^|/v1/(server/)?)(media|uploads)/" } }
     ETag: { description: "The file's SHA-256, in quotes.", required: true, schema: { type: string, pattern: '^"[0-9a-f]{64}"$' } }
-    CacheControl: { description: "`private` with a token, and `public` until a link expires. A request with a token and `no-store` gets `no-store`.", required: true, schema: { type: string, pattern: "(immutable|no-store)$" } }
+    CacheControl: { description: "`public` with `s-maxage=0` for a link. With a token, `private`, and `no-store` if requested.", required: true, schema: { type: string, pattern: "(immutable|no-store)$" } }
+    AccelExpires: { description: "Makes nginx revalidate a link.", schema: { type: string, enum: ["@1"] } }
     ContentDisposition: { description: "`inline` for raster images, audio and video; with the file's name.", required: true, schema: { type: string } }
     ContentSecurityPolicy: { required: true, schema: { type: string, pattern: sandbox } }
     AcceptRanges: { required: true, schema: { type: string, enum: [bytes] } }

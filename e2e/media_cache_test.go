@@ -5,18 +5,27 @@ package e2e
 import (
 	"bytes"
 	"crypto/tls"
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
 )
 
-// The documented nginx cache stores the responses to signed links, and no others.
+// The documented nginx cache stores the responses to signed links, and no others. It serves no file that was deleted.
 func TestMediaBehindCache(t *testing.T) {
 	t.Parallel()
+	// The node sends the photo once for its link, and twice for a token.
+	t.Run("as documented", func(t *testing.T) { testMediaCache(t, "REVALIDATED", 3) })
+	t.Run("as release 0.8 documented it", func(t *testing.T) { testMediaCache(t, "EXPIRED", 5, "proxy_cache_revalidate on;") })
+}
+
+// testMediaCache expects nginx to report the outcome repeated for a link that it has stored, and the
+// node to send a photo so many times.
+func testMediaCache(t *testing.T, repeated string, downloads float64, without ...string) {
 	address := freeAddress(t)
 	public := "https://" + address
 	s := startServer(t, "--shards", "4", "--media-public-url", public)
-	startNginx(t, s, "operators/files.md", address)
+	startNginx(t, s, "operators/files.md", address, without...)
 	tokens := s.people(1, "alice", "bob")
 	alice, bob := s.mediaClient(tokens["alice/1"]), s.mediaClient(tokens["bob/1"])
 	transport := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
@@ -53,8 +62,8 @@ func TestMediaBehindCache(t *testing.T) {
 	forged := strings.Replace(signed, "signature=", "signature=x", 1)
 	expect(403, "MISS", forged, nil)
 	expect(200, "MISS", signed, photo)
-	expect(200, "HIT", signed, photo)
-	expect(206, "HIT", signed, photo[70_000:200_001], "Range: bytes=70000-200000")
+	expect(200, repeated, signed, photo)
+	expect(206, repeated, signed, photo[70_000:200_001], "Range: bytes=70000-200000")
 	expect(403, "MISS", forged, nil)
 	for range 2 {
 		expect(200, "MISS", path, photo, "Authorization: Bearer "+bob.token)
@@ -62,11 +71,19 @@ func TestMediaBehindCache(t *testing.T) {
 	}
 	cache.exchange(403, "DELETE", path, "", "Authorization: Bearer "+alice.token)
 
-	// The node has served the photo three times.
 	alice.expect(alice.upload("", "text/plain", []byte("other")).ID, []byte("other"))
-	eventually(t, "the metric shows the photo's share", func() error { return s.metric(`rookery_media_download_share{top="1"}`, 0.75) })
+	eventually(t, "the metric shows the photo's share", func() error {
+		return s.metric(`rookery_media_download_share{top="1"}`, downloads/(downloads+1))
+	})
+
+	// A browser may still keep the file until the link expires.
+	header, _ := cache.exchange(200, "GET", signed, "")
+	var seconds int
+	if _, err := fmt.Sscanf(strings.Join(header.Values("Cache-Control"), ";"), "public, max-age=%d, s-maxage=0, immutable", &seconds); err != nil || seconds < 3000 {
+		t.Errorf("a link's response has %v", header)
+	}
 
 	alice.exchange(204, "DELETE", path, "")
-	expect(200, "HIT", signed, photo)
-	s.mediaClient("").exchange(404, "GET", signed, "")
+	expect(404, "EXPIRED", signed, nil)
+	expect(404, "EXPIRED", signed, nil, "Range: bytes=0-99")
 }

@@ -21,8 +21,8 @@ import (
 )
 
 // startNginx runs the first configuration on a page of the docs at an address, in front of a
-// server. Only addresses and file names are replaced.
-func startNginx(t *testing.T, s *server, page, address string) {
+// server. Only addresses and file names are replaced, and the directives in without are left out.
+func startNginx(t *testing.T, s *server, page, address string, without ...string) {
 	t.Helper()
 	program, _ := exec.LookPath("nginx")
 	doc, err := os.ReadFile("../docs/" + page)
@@ -31,6 +31,9 @@ func startNginx(t *testing.T, s *server, page, address string) {
 	}
 	_, site, _ := strings.Cut(string(doc), "```nginx\n")
 	site, _, _ = strings.Cut(site, "```")
+	for _, directive := range without {
+		site = strings.Replace(site, directive, "", 1)
+	}
 	cert, key := selfSigned(t)
 	dir := t.TempDir()
 	site = strings.NewReplacer("listen 443", "listen "+address, "127.0.0.1:8080", s.address, "/etc/ssl/chat/cert.pem", cert, "/etc/ssl/chat/key.pem", key,

@@ -75,6 +75,6 @@ func (c *call) deleteMedia(ctx context.Context, id string) error {
 	if c.json {
 		return c.print(map[string]string{"media": id, "done": "delete"})
 	}
-	fmt.Fprintf(c.out, "file %s was taken down; a cache may serve its signed links for up to two hours\n", id)
+	fmt.Fprintf(c.out, "file %s was taken down\n", id)
 	return nil
 }

@@ -42,18 +42,32 @@ func (a *API) download(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 	if f != nil {
 		return rest.Reply{}, f
 	}
-	return a.serveFile(c, id, fmt.Sprintf("public, max-age=%d, immutable", int(left.Seconds())))
+	return a.serveFile(c, id, linkCaching(left))
+}
+
+// linkCaching lets a browser keep a file until its link expires. A shared cache may store the file
+// too, but must revalidate it for each request, so that a deletion ends the link at once.
+//
+// nginx does not store a response with s-maxage=0, unless X-Accel-Expires gives it an expiry, here
+// one in 1970. Before version 1.23, that header must come first. net/http sorts headers by name, so
+// Cache-Control is in lower case, and nil replaces the value that every response starts with.
+func linkCaching(left time.Duration) http.Header {
+	return http.Header{
+		"X-Accel-Expires": {"@1"},
+		"Cache-Control":   nil,
+		"cache-control":   {fmt.Sprintf("public, max-age=%d, s-maxage=0, immutable", int(left.Seconds()))},
+	}
 }
 
 func (a *API) downloadPrivately(m *mediaCall) (rest.Reply, *nodepb.Fault) {
 	// A phone's HTTP cache may obey only the response's header.
 	if strings.Contains(m.R.Header.Get("Cache-Control"), "no-store") {
-		return a.serveFile(m.Call, m.id, "private, no-store")
+		return a.serveFile(m.Call, m.id, http.Header{"Cache-Control": {"private, no-store"}})
 	}
-	return a.serveFile(m.Call, m.id, "private, max-age=31536000, immutable")
+	return a.serveFile(m.Call, m.id, http.Header{"Cache-Control": {"private, max-age=31536000, immutable"}})
 }
 
-func (a *API) serveFile(c *rest.Call, id, caching string) (rest.Reply, *nodepb.Fault) {
+func (a *API) serveFile(c *rest.Call, id string, caching http.Header) (rest.Reply, *nodepb.Fault) {
 	view, f := a.cfg.Service.Get(c.Context(), id)
 	if f != nil {
 		return rest.Reply{}, f
@@ -66,9 +80,9 @@ func (a *API) serveFile(c *rest.Call, id, caching string) (rest.Reply, *nodepb.F
 	content := a.cfg.Service.Open(c.R.Context(), view.GetFile())
 	defer content.Close()
 
-	out := &fileResponse{to: c.W, header: http.Header{}, control: http.NewResponseController(c.W)}
+	out := &fileResponse{to: c.W, header: caching, control: http.NewResponseController(c.W)}
 	defer out.control.SetWriteDeadline(time.Time{}) //nolint:errcheck // the connection is closed
-	describeFile(out.header, view, caching)
+	describeFile(out.header, view)
 	if strings.Count(c.R.Header.Get("Range"), ",") >= maxRanges {
 		c.R.Header.Del("Range")
 	}
@@ -100,7 +114,7 @@ func (a *API) serveFile(c *rest.Call, id, caching string) (rest.Reply, *nodepb.F
 
 // describeFile sets the headers of a download. Whatever the uploader claimed, the file cannot run
 // as a page or a script of this origin.
-func describeFile(h http.Header, view *nodepb.MediaView, caching string) {
+func describeFile(h http.Header, view *nodepb.MediaView) {
 	kind, disposition := servedType(view.GetRow().GetContentType()), "inline"
 	playable := (strings.HasPrefix(kind, "video/") || strings.HasPrefix(kind, "audio/")) && !strings.Contains(kind, "+")
 	if !playable && !slices.Contains(imageTypes, kind) {
@@ -115,7 +129,6 @@ func describeFile(h http.Header, view *nodepb.MediaView, caching string) {
 	h.Set("Content-Type", kind)
 	h.Set("Content-Disposition", disposition)
 	h.Set("Content-Security-Policy", "default-src 'none'; sandbox")
-	h.Set("Cache-Control", caching)
 	h.Set("Etag", `"`+hex.EncodeToString(view.GetFile().GetSha256())+`"`)
 }
 
