@@ -38,6 +38,12 @@ type ToConn struct {
 	Msg  proto.Message
 }
 
+// AnswerOnceRelayed answers a request once every step that the shard has relayed so far, for any actor, is
+// durable at its destination. After limits.UnlinkWait, the request fails with outcome_unknown.
+type AnswerOnceRelayed struct {
+	Answer *nodepb.Answer
+}
+
 // Ephemeral sends a message to a session at once: typing, presence, signals, and an empty first page.
 type Ephemeral struct {
 	Conn uint64
@@ -158,3 +164,5 @@ func (PresenceChanged) effect() {}
 func (AddWatch) effect()        {}
 func (DropWatch) effect()       {}
 func (Rewatch) effect()         {}
+
+func (AnswerOnceRelayed) effect() {}

@@ -74,7 +74,11 @@ func deleteRows(ctx actor.Context, r *faultRecord, page []actor.Row) (all actor.
 // finishDeletion answers the request. What is left of the actor then leaves the quarantine by a trial.
 func (q *quarantine) finishDeletion(r *faultRecord, ask *nodepb.Ask, out actor.Output) {
 	done := &nodepb.Answer{Request: ask.GetRequest(), Body: &nodepb.Answer_Done{Done: &nodepb.Done{}}}
-	out.Lazy, out.Effects = false, append(out.Effects, actor.ToConn{Msg: done})
+	var answer actor.Effect = actor.ToConn{Msg: done}
+	if ask.Unlinks() {
+		answer = actor.AnswerOnceRelayed{Answer: done} // the user's groups must know first
+	}
+	out.Lazy, out.Effects = false, append(out.Effects, answer)
 	if q.collect(r, ask.Traits(), out) {
 		q.shard.log.Warn("deleting a quarantined actor, with the steps that waited for it", "actor", r.id, "kind", r.kind.Name)
 		r.wasDeleted, r.empty, r.backoff = true, true, 0

@@ -186,6 +186,8 @@ func (p *batcher) perform(x *pending) {
 		s.presence.Drop(x.actor, func(conn uint64) bool { return conn == e.Conn })
 	case actor.Rewatch:
 		s.rewatch(x.actor, e.User)
+	case actor.AnswerOnceRelayed:
+		s.relay.holdAnswer(e.Answer)
 	default:
 		invariant.Check(false, "host: effect of type %T", e)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -171,15 +172,27 @@ func TestUnlinkingSucceedsOnlyOnceGroupsKnow(t *testing.T) {
 	logoutOthers := func(*phone) *nodepb.Ask {
 		return &nodepb.Ask{Body: &nodepb.Ask_SetPassword{SetPassword: &nodepb.SetPassword{LogoutOthers: true}}}
 	}
+	deletion := func(*phone) *nodepb.Ask {
+		return &nodepb.Ask{Body: &nodepb.Ask_DeleteAccount{DeleteAccount: &nodepb.DeleteAccount{}}}
+	}
 	for name, way := range map[string]struct {
-		request func(lost *phone) *nodepb.Ask
-		atLast  fault.Code
+		request  func(lost *phone) *nodepb.Ask
+		byItself bool
+		atLast   fault.Code
 	}{
-		"unlink": {unlinking, fault.NotFound}, "operator's unlink": {byOperator, fault.NotFound}, "logoutOthers": {logoutOthers, ""},
+		"unlink":              {unlinking, false, fault.NotFound},
+		"operator's unlink":   {byOperator, false, fault.NotFound},
+		"logoutOthers":        {logoutOthers, false, ""},
+		"logout":              {unlinking, true, fault.Unauthenticated},
+		"deletion":            {deletion, true, fault.Unauthenticated},
+		"operator's deletion": {func(*phone) *nodepb.Ask { return operatorsDeletion() }, false, fault.NotFound},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c, bob := newEncryptedTeam(t)
 			lost := c.link("bob2")
+			if way.byItself {
+				bob = lost
+			}
 			old := c.view().GetEpoch()
 			c.shards[1].Follow()
 
@@ -213,28 +226,147 @@ func TestUnlinkingSucceedsOnlyOnceGroupsKnow(t *testing.T) {
 	}
 }
 
-func TestDeletionSucceedsOnlyOnceGroupsKnow(t *testing.T) {
-	c, bob := newEncryptedTeam(t)
-	c.shards[1].Follow()
-	if a := c.askPatiently("bob2", operatorsDeletion()); a.GetFault().GetReason() != fault.ReasonOutcomeUnknown || !bob.isLockedOut() {
-		t.Errorf("the answer is %v", a)
+// expectLateGroup fails the test unless a request gets outcome_unknown.
+func (c *chat) expectLateGroup(to string, ask *nodepb.Ask) {
+	c.t.Helper()
+	if a := c.askPatiently(to, ask); a.GetFault().GetReason() != fault.ReasonOutcomeUnknown {
+		c.t.Errorf("the answer to %v is %v", ask, a)
 	}
 }
 
-// A login succeeds without a late group, also if it replaces a device, and while an unlinking waits for longer.
-func TestUnavailableGroupBlocksNoLogin(t *testing.T) {
+// The name's next owner does not have the former one's groups.
+func TestRepeatedLogoutWaitsAfterTheNameIsTaken(t *testing.T) {
 	c, bob := newEncryptedTeam(t)
-	var last *phone
+	c.shards[1].Follow()
+	c.expectLateGroup("bob2", operatorsDeletion())
+	c.register("bob2")
+	c.expectLateGroup(bob.own(unlinking(bob)))
+}
+
+func TestDeletionOfQuarantinedUserWaitsForGroups(t *testing.T) {
+	c, _ := newEncryptedTeam(t)
+	c.damage(2, "bob2", mailbox.Mailbox, nil, garbage)
+	c.expectQuarantined("bob2")
+	c.shards[1].Follow()
+	c.expectLateGroup("bob2", operatorsDeletion())
+}
+
+// No call has waited for the eviction of an absent device, so its owner's call must.
+func TestUnlinkingEvictedDevicesWaitsForGroups(t *testing.T) {
+	c, bob := newEncryptedTeam(t)
+	evicted := &nodepb.Ask{Body: &nodepb.Ask_UnlinkDevice{UnlinkDevice: &nodepb.UnlinkDevice{Evicted: true}}}
+	c.must(c.ask(bob.own(evicted)))
+	c.shards[1].Follow()
+	c.expectLateGroup(bob.own(evicted))
+}
+
+func login(replaceOldest bool) *nodepb.Ask {
+	return &nodepb.Ask{Body: &nodepb.Ask_LinkDevice{LinkDevice: &nodepb.LinkDevice{ReplaceOldest: replaceOldest}}}
+}
+
+// newCrowdedTeam is newEncryptedTeam in which bob has the devices 1 to 10, of which 2 is the least needed.
+func newCrowdedTeam(t *testing.T, withKeys bool) (*chat, *phone) {
+	c, bob := newEncryptedTeam(t)
 	for range limits.Devices - 1 {
-		last = c.link("bob2")
+		c.link("bob2")
 	}
+	c.after(time.Second)
+	if withKeys {
+		c.must(c.ask(bob.own(certify("a"))))
+	}
+	return c, bob
+}
+
+// expectNewest checks that the user has the devices 1 and 3 to 10, and one more.
+func (p *phone) expectNewest(device uint32) {
+	p.chat.t.Helper()
+	var got []uint32
+	for _, d := range p.chat.ask(p.own(&nodepb.Ask{Body: &nodepb.Ask_GetDevices{GetDevices: &nodepb.GetDevices{}}})).GetDevices().GetDevices() {
+		got = append(got, d.GetDevice())
+	}
+	if want := []uint32{1, 3, 4, 5, 6, 7, 8, 9, 10, device}; !slices.Equal(got, want) {
+		p.chat.t.Errorf("the devices are %v, want %v", got, want)
+	}
+}
+
+// However often the login fails, and even if its leader does, the user loses one device and gains one.
+func TestReplacingLoginSucceedsOnlyOnceGroupsKnow(t *testing.T) {
+	c, bob := newCrowdedTeam(t, true)
+	old := c.view().GetEpoch()
 	c.shards[1].Follow()
 
-	c.start(bob.own(unlinking(last)))
-	login := c.start("bob2", &nodepb.Ask{Body: &nodepb.Ask_LinkDevice{LinkDevice: &nodepb.LinkDevice{}}})
-	replacing := c.start("bob2", &nodepb.Ask{Body: &nodepb.Ask_LinkDevice{LinkDevice: &nodepb.LinkDevice{ReplaceOldest: true}}})
-	if c.after(limits.EpochWait + time.Second); c.answers[login].GetLinked() == nil || c.answers[replacing].GetLinked() == nil {
-		t.Errorf("the answers are %v and %v", c.answers[login], c.answers[replacing])
+	c.start("bob2", login(true))
+	c.rest()
+	c.crash(2)
+	c.expectLateGroup("bob2", login(true))
+	c.expectLateGroup("bob2", login(true))
+
+	c.crash(1)
+	device := c.askPatiently("bob2", login(true)).GetLinked().GetDevice()
+	if reason := c.sendAt(old); reason != fault.ReasonMembersChanged {
+		t.Errorf("a send for the old devices is refused with %q", reason)
+	}
+	bob.expectNewest(device)
+
+	c.crash(2)
+	if a := c.ask("bob2", login(false)); a.GetFault().GetReason() != fault.ReasonDeviceLimit {
+		t.Errorf("a login that could only take the new device's place: %v", a)
+	}
+}
+
+// A user at the limit is not locked out: a login without replaceOldest takes the failed one's place.
+func TestOrdinaryLoginFollowsAFailedOne(t *testing.T) {
+	c, bob := newCrowdedTeam(t, true)
+	c.shards[1].Follow()
+	c.expectLateGroup("bob2", login(true))
+	bob.expectNewest(c.askPatiently("bob2", login(false)).GetLinked().GetDevice())
+}
+
+// A login must not take the place of one that still waits, or of a device that a backend has given a token.
+func TestLoginSparesAnUnclaimedDeviceInUse(t *testing.T) {
+	c, _ := newCrowdedTeam(t, true)
+	c.shards[1].Follow()
+	c.start("bob2", login(true))
+	if a := c.ask("bob2", login(false)); a.GetFault().GetReason() != fault.ReasonDeviceLimit {
+		t.Errorf("while the first login waits: %v", a)
+	}
+
+	c.after(limits.AnswerTimeout)
+	if adopted := (&phone{chat: c, origin: &nodepb.Origin{User: "bob2", Device: limits.Devices + 1}}); adopted.isLockedOut() {
+		t.Fatal("the failed login has left no device")
+	}
+	if a := c.ask("bob2", login(false)); a.GetFault().GetReason() != fault.ReasonDeviceLimit {
+		t.Errorf("once its device is in use: %v", a)
+	}
+}
+
+// A login succeeds without a late group if it removes no device, also while an unlinking waits for longer, or if the user has no keys.
+func TestUnavailableGroupBlocksNoOtherLogin(t *testing.T) {
+	for _, withKeys := range []bool{true, false} {
+		c, bob := newCrowdedTeam(t, withKeys)
+		c.shards[1].Follow()
+		if withKeys {
+			c.start(bob.own(unlinking(&phone{origin: &nodepb.Origin{Device: 2}})))
+		}
+		id := c.start("bob2", login(true))
+		if c.after(limits.EpochWait + time.Second); c.answers[id].GetLinked() == nil {
+			t.Errorf("with keys %t: %v", withKeys, c.answers[id])
+		}
+	}
+}
+
+func TestQuarantinedGroupBlocksNoLogin(t *testing.T) {
+	c, bob := newCrowdedTeam(t, true)
+	c.damage(1, team, 'G', nil, garbage)
+	c.expectQuarantined(team)
+	bob.expectNewest(c.ask("bob2", login(true)).GetLinked().GetDevice())
+}
+
+// The row is as release 0.9 stores it.
+func TestStoredUnclaimedDevice(t *testing.T) {
+	var row storepb.DeviceRow
+	if err := row.UnmarshalVT([]byte("\x08\x0b\x18\x01\x40\x01")); err != nil || row.GetDevice() != 11 || !row.GetUnclaimed() {
+		t.Errorf("the row is %v: %v", &row, err)
 	}
 }
 

@@ -28,6 +28,8 @@ type relay struct {
 	queued []uint32
 	// trimmedAt is when the outbox last had no confirmed step to delete, in milliseconds.
 	trimmedAt uint64
+	// held has at most one answer for each request of the last limits.UnlinkWait.
+	held []heldAnswer
 }
 
 func newRelay(s *Shard) relay {

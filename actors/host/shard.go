@@ -285,6 +285,7 @@ func (s *Shard) Tick() (behind bool) {
 	s.evictor.advance()
 	s.roll.advance()
 	s.expireRedirects(now)
+	s.relay.releaseAnswers(now)
 	jobsBehind := s.jobs.tick(s)
 	s.quarantine.tick(now)
 	if millis.Elapsed(now, s.checked, slowTick) {

@@ -52,6 +52,7 @@ func (as *answers) finish(l pendingAnswer) bool {
 	}
 	a := &nodepb.Answer{Request: l.request, Body: &nodepb.Answer_Done{Done: &nodepb.Done{}}}
 	if l.device != 0 {
+		as.u.devices.claim(l.device)
 		a.Body = &nodepb.Answer_Linked{Linked: &nodepb.Linked{Device: l.device, Time: l.linked}}
 	} else if l.keys != nil {
 		a.Body = &nodepb.Answer_Keys{Keys: l.keys}
@@ -80,4 +81,9 @@ func (as *answers) await(l pendingAnswer) {
 	if !as.finish(l) {
 		as.pending = append(as.pending, l)
 	}
+}
+
+// awaitsLogin reports whether the login that has linked a device is still unanswered.
+func (as *answers) awaitsLogin(d *device) bool {
+	return slices.ContainsFunc(as.pending, func(l pendingAnswer) bool { return l.device == d.number() })
 }

@@ -133,7 +133,7 @@ func (ds *devices) lastUsed(d *device) uint64 {
 }
 
 // link adds the device, and tells the others of it.
-func (ds *devices) link(m *nodepb.LinkDevice) *device {
+func (ds *devices) link(m *nodepb.LinkDevice, unclaimed bool) *device {
 	ds.u.account.SkippedDevices = ds.u.skippedDevices()
 	ds.u.account.LastDevice = ds.u.lastDevice() + 1
 	ds.u.putAccount()
@@ -148,7 +148,7 @@ func (ds *devices) link(m *nodepb.LinkDevice) *device {
 	} else {
 		row.Start = ds.u.index.firstStored() - 1
 	}
-	row.RefreshHash, row.Keyless = m.GetRefreshHash(), ds.linksKeyless()
+	row.RefreshHash, row.Keyless, row.Unclaimed = m.GetRefreshHash(), ds.linksKeyless(), unclaimed
 	ds.u.put(mailbox.Device, mailbox.U32(row.GetDevice()), row)
 	ds.u.raiseDevice(hook.DeviceLinked, row)
 	ds.u.answers.noteDevicesChanged()

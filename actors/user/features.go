@@ -160,10 +160,16 @@ func (u *State) ignores(peer string) bool {
 // request checks who sends a REST request, and runs its handler.
 func (u *State) request(ask *nodepb.Ask) {
 	h := u.handlerOf(ask)
-	if f := cmp.Or(u.sessions.refuseForSessions(ask), u.admit(ask, h.From), rollCallOf(u).refuseProfile(ask)); f != nil {
-		u.fail(ask, f)
+	refusal := cmp.Or(u.sessions.refuseForSessions(ask), u.admit(ask, h.From), rollCallOf(u).refuseProfile(ask))
+	switch {
+	case refusal.GetReason() == fault.ReasonDeviceUnlinked && ask.Unlinks():
+		u.answers.refuseAsGone(ask, refusal)
+		return
+	case refusal != nil:
+		u.fail(ask, refusal)
 		return
 	}
+
 	switch f := u.ctx.Level.Require(h.Level, "this request"); {
 	case h.Run == nil:
 		u.fail(ask, fault.New(fault.Internal, "", "the node that holds this user does not know the request"))

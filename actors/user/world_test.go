@@ -383,6 +383,8 @@ func (w *world) release(user string, e actor.Effect) {
 	switch e := e.(type) {
 	case actor.ToConn:
 		w.toConn(e.Conn, e.Msg)
+	case actor.AnswerOnceRelayed:
+		w.toConn(0, e.Answer)
 	case actor.ReadRows:
 		w.readRows(user, e)
 	case actor.Relay:

@@ -98,6 +98,12 @@ func OutboxFull() *nodepb.Fault {
 	return New(Unavailable, "", "the shard is behind with its deliveries; try again")
 }
 
+// GroupIsLate is the error for a request that has removed a device, while a group may not know that.
+func GroupIsLate() *nodepb.Fault {
+	return New(Unavailable, ReasonOutcomeUnknown,
+		"the device is unlinked, but a group has not confirmed that, and may still accept messages that the device could decrypt; try again")
+}
+
 // CopiesFull is the error for a sender whose other devices have too many copies waiting.
 func CopiesFull() *nodepb.Fault {
 	return New(MailboxFull, ReasonOwnCopies, "to: too many copies wait for a device of yours that is away: unlink it, or have it connect")

@@ -271,8 +271,8 @@ const (
 	GroupCatchUpSize = 4 << 20          // bytes of log that it reads for them
 	FanoutEntries    = 64               // in one transfer to a shard; PageBytes bounds its size
 	FanoutRetry      = time.Second
-	EpochWait        = 2 * time.Second // the longest that a login or an upload of keys waits for the user's groups
-	UnlinkWait       = 4 * time.Second // the same for a request to unlink, which then fails; below AnswerTimeout
+	EpochWait        = 2 * time.Second // the longest that an ordinary login or an upload of keys waits for the user's groups
+	UnlinkWait       = 4 * time.Second // the same for a request that removes a device, which then fails; below AnswerTimeout
 	BroadcastsQueued = 65_536          // inputs that wait for a shard's actors; further transfers are repeated later
 	BroadcastRound   = 128             // of those, in one round of one shard
 )

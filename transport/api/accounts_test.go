@@ -121,6 +121,22 @@ func TestLogoutOthersCanBeRepeated(t *testing.T) {
 	}
 }
 
+// The repeat of a deletion takes a 401 for success, so it gets none while a group is late.
+func TestRepeatedDeletionWaitsForGroups(t *testing.T) {
+	for want, refusal := range map[int]*nodepb.Fault{503: fault.GroupIsLate(), 401: fault.AccountDeleted()} {
+		w := newWorld(t, nil)
+		w.script = func(q *nodepb.Ask) (*nodepb.Answer, error) {
+			if q.Unlinks() {
+				return &nodepb.Answer{Body: &nodepb.Answer_Fault{Fault: refusal}}, nil
+			}
+			return &nodepb.Answer{Body: &nodepb.Answer_Fault{Fault: fault.AccountDeleted()}}, nil
+		}
+		if out := w.do("DELETE", "/v1/users/alice", `{"password":"correct horse"}`); out.Code != want {
+			t.Errorf("got %d %s, want %d", out.Code, out.Body, want)
+		}
+	}
+}
+
 type invites map[string]string // code: user it was redeemed for
 
 func (i invites) Redeem(ctx context.Context, code, user string) error {

@@ -3279,7 +3279,10 @@ type DeviceRow struct {
 	Hidden []*Range `protobuf:"bytes,6,rep,name=hidden,proto3" json:"hidden,omitempty"`
 	// keyless is set until the device publishes keys, if the
 	// account had some when the device was linked.
-	Keyless       bool `protobuf:"varint,7,opt,name=keyless,proto3" json:"keyless,omitempty"`
+	Keyless bool `protobuf:"varint,7,opt,name=keyless,proto3" json:"keyless,omitempty"`
+	// unclaimed is set while the device's login waits for groups, and stays if that login fails.
+	// No client then has the device's tokens. Release 0.8 ignores the field.
+	Unclaimed     bool `protobuf:"varint,8,opt,name=unclaimed,proto3" json:"unclaimed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3359,6 +3362,13 @@ func (x *DeviceRow) GetHidden() []*Range {
 func (x *DeviceRow) GetKeyless() bool {
 	if x != nil {
 		return x.Keyless
+	}
+	return false
+}
+
+func (x *DeviceRow) GetUnclaimed() bool {
+	if x != nil {
+		return x.Unclaimed
 	}
 	return false
 }
@@ -6173,7 +6183,7 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x06NOBODY\x10\x02\">\n" +
 	"\aSeenRow\x12\x1b\n" +
 	"\tlast_seen\x18\x01 \x01(\x04R\blastSeen\x12\x16\n" +
-	"\x06spared\x18\x02 \x01(\x04R\x06spared\"\xd3\x01\n" +
+	"\x06spared\x18\x02 \x01(\x04R\x06spared\"\xf1\x01\n" +
 	"\tDeviceRow\x12\x16\n" +
 	"\x06device\x18\x01 \x01(\rR\x06device\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
@@ -6181,7 +6191,8 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x05start\x18\x04 \x01(\x04R\x05start\x12!\n" +
 	"\frefresh_hash\x18\x05 \x01(\fR\vrefreshHash\x12/\n" +
 	"\x06hidden\x18\x06 \x03(\v2\x17.rookery.store.v1.RangeR\x06hidden\x12\x18\n" +
-	"\akeyless\x18\a \x01(\bR\akeyless\"\x81\x01\n" +
+	"\akeyless\x18\a \x01(\bR\akeyless\x12\x1c\n" +
+	"\tunclaimed\x18\b \x01(\bR\tunclaimed\"\x81\x01\n" +
 	"\n" +
 	"SkippedRow\x12\x14\n" +
 	"\x05total\x18\x01 \x01(\x04R\x05total\x12\x12\n" +

@@ -3325,6 +3325,16 @@ func (m *DeviceRow) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.Unclaimed {
+		i--
+		if m.Unclaimed {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x40
+	}
 	if m.Keyless {
 		i--
 		if m.Keyless {
@@ -7031,6 +7041,9 @@ func (m *DeviceRow) SizeVT() (n int) {
 		}
 	}
 	if m.Keyless {
+		n += 2
+	}
+	if m.Unclaimed {
 		n += 2
 	}
 	n += len(m.unknownFields)
@@ -15404,6 +15417,26 @@ func (m *DeviceRow) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.Keyless = bool(v != 0)
+		case 8:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Unclaimed", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Unclaimed = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
