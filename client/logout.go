@@ -31,6 +31,9 @@ type LogoutOptions struct {
 // If a message stays unsent or unsaved for 30 s, or the server is away, Logout returns an *Error
 // with ReasonUnsent. A refused message counts as unsent until the program has got its Settled event.
 // Logout needs the server, and erases nothing if it cannot unlink the device.
+//
+// ReasonOutcomeUnknown means that a group may still accept messages that this device could decrypt. Repeat the
+// call before Close. If the client has stopped with ErrUnlinked, the store is empty already.
 func (c *Client) Logout(ctx context.Context, o LogoutOptions) error {
 	onLoop := func(f func(*loop)) { _, _ = c.request(c.ctx, request{onLoop: f}) } // the steps below meet any error again
 	onLoop(func(l *loop) { l.leaving = true })
@@ -48,24 +51,42 @@ func (c *Client) Logout(ctx context.Context, o LogoutOptions) error {
 		return wrap("log out", err)
 	}
 
-	if !c.isUnlinked() {
-		err := c.unlinkSelf(ctx)
-		if err != nil && !noToken(0, err).Gone && !c.isUnlinked() { // the client may stop before it has the answer
-			return err
-		}
+	var unconfirmed, storeErr error
+	switch err := c.unlinkSelf(ctx); {
+	case err == nil:
+		c.unconfirmed.Store(nil)
+	case !c.isUnlinked() && !noToken(0, err).Gone:
+		return wrap("log out", err)
+	case c.unconfirmed.Load() != nil: // otherwise another call has unlinked the device
+		message := fmt.Sprintf("the device is unlinked, but the server has not confirmed that its groups know: %v", err)
+		unconfirmed = &Error{Code: ErrUnavailable, Reason: ReasonOutcomeUnknown, Message: message, Retryable: true}
 	}
 
-	var storeErr error
 	_, err := c.request(c.ctx, request{onLoop: func(l *loop) {
 		l.step(core.Gone{})
 		l.purging.wanted = false
 		c.loggedOut.Store(true)
 		storeErr = c.empty(c.ctx)
 	}})
-	return wrap("log out", errors.Join(err, storeErr))
+	return wrap("log out", errors.Join(err, storeErr, unconfirmed))
 }
 
+// unlinking is a request to unlink this device. It keeps its token for a repeat, because an unlinked client forgets its own.
+type unlinking struct {
+	device uint32
+	token  string
+}
+
+// unlinkSelf returns nil once the server has confirmed that the device is gone and its groups know.
 func (c *Client) unlinkSelf(ctx context.Context) error {
+	earlier := c.unconfirmed.Load()
+	if c.isUnlinked() && earlier == nil {
+		return nil
+	}
+	if c.isUnlinked() {
+		return c.askToUnlink(ctx, earlier)
+	}
+
 	device := c.Status().Self.Device
 	if device == 0 { // only the server knows which device a TokenSource names
 		list, err := c.Devices(ctx)
@@ -76,7 +97,22 @@ func (c *Client) unlinkSelf(ctx context.Context) error {
 			device = list[i].Device
 		}
 	}
-	return c.call(ctx, "log out", http.MethodDelete, devicePath(device), nil, nil)
+	return c.withToken(ctx, func(token string) error {
+		err := c.askToUnlink(ctx, &unlinking{device, token})
+		if tokenExpired(err) {
+			c.unconfirmed.Store(earlier) // this request has changed nothing
+		}
+		return err
+	})
+}
+
+func (c *Client) askToUnlink(ctx context.Context, u *unlinking) error {
+	c.unconfirmed.Store(u)
+	err := c.rest.do(ctx, http.MethodDelete, devicePath(u.device), u.token, nil, nil)
+	if err != nil && noToken(0, err).Gone { // the server holds this refusal back until the groups know
+		return nil
+	}
+	return err
 }
 
 func (c *Client) isUnlinked() bool { return errors.Is(c.Status().Err, ErrUnlinked) }

@@ -5,9 +5,12 @@ import (
 	"context"
 	"encoding/base64"
 	"errors"
+	"io"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/rookery-im/rookery/client"
@@ -210,6 +213,38 @@ func TestLogoutOthersErasesAReplacedDevice(t *testing.T) {
 	if s := lost.Status(); s.Erasures != 1 {
 		t.Errorf("%d erasures", s.Erasures)
 	}
+}
+
+// A late group must neither keep the data on the device, nor let a logout or its repeat succeed.
+func TestLogoutWhileAGroupIsLate(t *testing.T) {
+	t.Parallel()
+	var c *client.Client
+	var isLate atomic.Bool
+	transport := &http.Transport{}
+	defer transport.CloseIdleConnections()
+	cfg := newNode(t).person("joe")
+	cfg.Store = client.NewMemoryStore()
+	cfg.HTTPClient = &http.Client{Transport: roundTripper(func(r *http.Request) (*http.Response, error) {
+		resp, err := transport.RoundTrip(r)
+		if err == nil && r.Method == http.MethodDelete && isLate.Load() {
+			stopsWith(t, c, client.ErrUnlinked)
+			must(t, resp.Body.Close())
+			resp.StatusCode, resp.Body = http.StatusServiceUnavailable, io.NopCloser(strings.NewReader(`{"code":"unavailable","reason":"outcome_unknown"}`))
+		}
+		return resp, err
+	})}
+	c = open(t, cfg)
+	next[*client.Drained](t, c)
+
+	isLate.Store(true)
+	for range 2 {
+		hasReason(t, c.Logout(t.Context(), client.LogoutOptions{}), client.ReasonOutcomeUnknown)
+		if records, err := cfg.Store.Load(t.Context()); err != nil || len(records) > 0 {
+			t.Errorf("the store has %d records: %v", len(records), err)
+		}
+	}
+	isLate.Store(false)
+	must(t, c.Logout(t.Context(), client.LogoutOptions{}))
 }
 
 func TestNothingStaysBehind(t *testing.T) {

@@ -207,19 +207,25 @@ func Register(ctx context.Context, cfg Config, name string) error {
 
 // call makes a call as this device.
 func (c *Client) call(ctx context.Context, what, method, path string, in, out any) error {
-	token, err := c.bearer(ctx, "")
-	if err == nil {
-		err = c.rest.do(ctx, method, path, token, in, out)
-	}
-	if tokenExpired(err) {
-		if token, err = c.bearer(ctx, token); err == nil {
-			err = c.rest.do(ctx, method, path, token, in, out)
-		}
-	}
+	err := c.withToken(ctx, func(token string) error { return c.rest.do(ctx, method, path, token, in, out) })
 	if err != nil {
 		return fmt.Errorf("client: %s: %w", what, err)
 	}
 	return nil
+}
+
+// withToken makes an attempt with this device's token, and another with a new token if the first has expired.
+func (c *Client) withToken(ctx context.Context, attempt func(token string) error) error {
+	token, err := c.bearer(ctx, "")
+	if err == nil {
+		err = attempt(token)
+	}
+	if tokenExpired(err) {
+		if token, err = c.bearer(ctx, token); err == nil {
+			err = attempt(token)
+		}
+	}
+	return err
 }
 
 // segment escapes a user id for a path. An id of only dots would mean a parent

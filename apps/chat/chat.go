@@ -81,6 +81,9 @@ func Run(ctx context.Context, args []string, in io.Reader, out, stderr io.Writer
 			fmt.Fprintf(c.out, "* %s is logged out\n", a.User)
 			err = errors.Join(err, os.RemoveAll(a.dir))
 		}
+		if k.logout.unconfirmed.Load() {
+			fmt.Fprintln(stderr, "The server has not confirmed that all your groups know of the logout. It tells them as soon as it can.")
+		}
 		if k.logout.unlinked.Load() {
 			fmt.Fprintln(stderr, "This device was unlinked, so its history is erased. Start rookery chat again to log in.")
 		}

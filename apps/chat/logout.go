@@ -20,7 +20,8 @@ type logout struct {
 	begun  atomic.Bool  // the client is expected to stop
 	done   atomic.Bool  // the account's files are to be removed
 
-	unlinked atomic.Bool // from elsewhere; the chat ends, and erases its history
+	unconfirmed atomic.Bool // done, but a group may not know yet
+	unlinked    atomic.Bool // from elsewhere; the chat ends, and erases its history
 }
 
 // unsentWork names what only this device has, because it was never sent. It may be empty.
@@ -72,7 +73,10 @@ func (o *logout) run(ctx context.Context, sdk *client.Client, confirmed bool, un
 		return r
 	}
 	o.begun.Store(true)
-	if err := sdk.Logout(ctx, client.LogoutOptions{Discard: losses != "" || sdk.Status().Unsent == 0}); err != nil {
+	err = sdk.Logout(ctx, client.LogoutOptions{Discard: losses != "" || sdk.Status().Unsent == 0})
+	if errors.Is(err, client.ErrUnavailable) && errors.Is(sdk.Status().Err, client.ErrUnlinked) {
+		o.unconfirmed.Store(true)
+	} else if err != nil {
 		o.begun.Store(false)
 		return groupResult{err: err}
 	}
