@@ -202,6 +202,26 @@ scenario("logout: a page that loads during an outage erases one user, in every t
   }
 });
 
+scenario("logout: while a group is late, the data goes, and the result names the device", "lev", async (page) => {
+  await page.route("**/v1/devices/*", async (route) => {
+    const response = await route.fetch();
+    if (route.request().method() !== "DELETE") return route.fulfill({ response });
+    await until("the end of the session", () => page.evaluate(`new Promise((done) => {
+      indexedDB.open("${site.node.url}/ lev rookery").onsuccess = ({ target: { result: db } }) => {
+        db.transaction("records").objectStore("records").count("login").onsuccess = (event) => done(event.target.result === 0);
+        db.close();
+      };
+    })`));
+    await route.fulfill({ response, status: 503, json: { code: "unavailable", reason: "outcome_unknown" } });
+  });
+  for (const [i, force] of [false, true].entries()) {
+    await open(page, { user: "lev" });
+    await page.evaluate(`chat.send("private", "bob")`);
+    assert.deepEqual(await page.evaluate(`chat.logout({ force: ${force} })`), { linkedDevice: i + 1 });
+    assert.deepEqual(await traces(page, " lev "), []);
+  }
+});
+
 scenario("logout: neither files that hang nor a database that stays open keep the data", "ole", async (page) => {
   await open(page, { user: "ole" });
   await page.evaluate(`chat.send("private", "bob")`);

@@ -208,19 +208,27 @@ test("a logout refuses while something is unsent, also in chats that are not ope
   assert.deepEqual(await store.list(""), []);
 });
 
-test("a logout succeeds once the server has unlinked the device, even if a group has not confirmed that", async (t) => {
-  const store = memoryStore();
-  const una = await signUp(t, "una", { store });
+test("while a group is late, a logout erases the store, but neither it nor its repeat succeeds", async (t) => {
+  const una = await signUp(t, "una", { store: fileStore(join(root, "una")) });
   await until("the session", () => una.state.status === "online");
   const { fetch } = globalThis;
-  t.mock.method(globalThis, "fetch", async (url: string, init: RequestInit) => {
+  const lateGroup = t.mock.method(globalThis, "fetch", async (url: string, init: RequestInit) => {
     const response = await fetch(url, init);
     if (init.method !== "DELETE") return response;
     await until("the end of the session", () => una.state.status === "closed");
     return Response.json({ code: "unavailable", reason: "outcome_unknown" }, { status: 503 });
   });
+  await assert.rejects(una.logout(), { reason: "outcome_unknown" });
+  assert.equal(await filesOf("una"), "");
+  await assert.rejects(una.logout(), { reason: "outcome_unknown" });
+  await una.logout({ force: true });
+
+  lateGroup.mock.mockImplementation(() => Promise.resolve(Response.json({ code: "unauthenticated", reason: "token_expired" }, { status: 401 })));
+  await assert.rejects(una.logout(), { reason: "outcome_unknown" });
+
+  lateGroup.mock.restore();
   await una.logout();
-  assert.deepEqual(await store.list(""), []);
+  assert.equal(await filesOf("una"), "");
 });
 
 test("a message that has failed stops a logout for a day, unless it is deleted", async (t) => {

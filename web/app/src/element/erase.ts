@@ -34,6 +34,11 @@ async function readLogin(name: string): Promise<Credentials | undefined> {
   return record && loginIn(await resultOf(record));
 }
 
+export async function findLogin(prefix: string): Promise<Credentials | undefined> {
+  const names = await databasesOf(prefix);
+  return (await Promise.all(names.map((name) => readLogin(name).catch(() => undefined)))).find(Boolean);
+}
+
 /** Returns the login, if this was the SDK's store and had one. */
 async function emptyAndClose(db: IDBDatabase): Promise<Credentials | undefined> {
   const tables = [...db.objectStoreNames];
@@ -82,6 +87,6 @@ export async function eraseOnExit(prefix: string, unlink: (login: Credentials) =
     for (const storage of [localStorage, sessionStorage]) eraseKeys(storage, prefix);
   }, { signal });
 
-  const login = (await Promise.all(names.map((name) => readLogin(name).catch(() => undefined)))).find(Boolean);
+  const login = await findLogin(prefix);
   if (login) addEventListener("pagehide", () => unlink(login), { signal });
 }

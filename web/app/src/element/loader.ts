@@ -1,7 +1,7 @@
 // Defines <rookery-chat>. It runs the web app in a frame of the page's own origin, which gives each element its own
 // module state, dialogs, styles and viewport, and lets it call the page's functions. It may share only types with the app.
 import type { ChatElement, Custom, Embedded, GetToken, Host, HostedFrame, LoggedOut, Notice, Renderers } from "./contract";
-import { erase, eraseKeys, eraseOnExit } from "./erase";
+import { erase, eraseKeys, eraseOnExit, findLogin } from "./erase";
 import { unlink } from "./unlink";
 
 const tag = "rookery-chat";
@@ -24,7 +24,7 @@ let erasing: Promise<unknown> = Promise.resolve();
 const styles = new CSSStyleSheet();
 styles.replaceSync(":host{display:block;height:32rem;overflow:hidden}:host([hidden]){display:none}iframe{display:block;width:100%;height:100%;border:0}p{margin:1em}");
 
-type Failure = Error & { code: string };
+type Failure = Error & { code: string; reason?: string };
 
 /** Returns the node's address, with a slash at the end. In a bundle this file has no script element, so defineElement sets a global. */
 function serverUrl(): string {
@@ -210,10 +210,13 @@ class RookeryChat extends HTMLElement implements ChatElement {
     const { user } = this;
     if (!user) throw failure("failed_precondition", "the element must have the user who logs out");
     checkId("user", user);
+    // The app forgets its device when the session ends, which is before the node has confirmed the unlinking.
+    let device: number | undefined;
+    findLogin(prefixOf(user)).then((login) => (device = login?.device), () => undefined);
     const unlinked = this.#call((app) => app.logout({ discard: options?.discard === true || options?.force === true }));
     if (options?.force !== true) {
       await unlinked.catch((error: unknown) => {
-        if (!this.#loggedOut) throw error;
+        if (!this.#loggedOut && ownError(error).reason !== "outcome_unknown") throw error;
       });
     }
     // The app may still be saving its vault, but the user can walk away from here on.
@@ -224,8 +227,8 @@ class RookeryChat extends HTMLElement implements ChatElement {
     addEventListener("pagehide", () => logouts.postMessage(user), { signal: finished.signal });
     eraseOnExit(prefixOf(user), (login) => unlink(url, login), finished.signal).catch(() => undefined); // the erasure below reports the cause
     try {
-      await within(unlinkTimeoutMs, unlinked).catch(() => undefined);
-      return { linkedDevice: await RookeryChat.#erase(user, this) };
+      const unconfirmed = await within(unlinkTimeoutMs, unlinked).then(() => undefined, () => device);
+      return { linkedDevice: (await RookeryChat.#erase(user, this)) ?? unconfirmed };
     } catch (error) {
       throw failure("store", `Cannot erase the chat from this browser: ${ownError(error).message}. Close this site's other tabs, and try again.`);
     } finally {
