@@ -37,7 +37,7 @@ func EntryFrame(e *storepb.Entry, device uint32) (*clientpb.ServerFrame, error) 
 	}
 	switch b := e.GetBody().(type) {
 	case *storepb.Entry_Message:
-		return &clientpb.ServerFrame{Body: &clientpb.ServerFrame_Deliver{Deliver: deliver(e.GetSeq(), b.Message, device)}}, nil
+		return &clientpb.ServerFrame{Body: &clientpb.ServerFrame_Deliver{Deliver: deliver(e, device)}}, nil
 	case *storepb.Entry_Receipt:
 		return &clientpb.ServerFrame{Body: &clientpb.ServerFrame_Receipt{Receipt: receipt(e.GetSeq(), b.Receipt)}}, nil
 	case *storepb.Entry_DeviceEvent:
@@ -51,9 +51,10 @@ func EntryFrame(e *storepb.Entry, device uint32) (*clientpb.ServerFrame, error) 
 	}
 }
 
-func deliver(seq uint64, m *storepb.Message, device uint32) *clientpb.Deliver {
+func deliver(e *storepb.Entry, device uint32) *clientpb.Deliver {
+	m := e.GetMessage()
 	return &clientpb.Deliver{
-		Seq:          seq,
+		Seq:          e.GetSeq(),
 		Id:           ident.MessageIDString(m.GetId()),
 		From:         &clientpb.Device{User: m.GetFrom(), Device: m.GetDevice()},
 		Conversation: With(m.GetPeer()),
@@ -64,7 +65,16 @@ func deliver(seq uint64, m *storepb.Message, device uint32) *clientpb.Deliver {
 		Payload:      PayloadFor(m, device),
 		Mentions:     m.GetMentions(),
 		RemovedBy:    m.GetRemovedBy(),
+		Expires:      endOfTTL(e),
 	}
+}
+
+// endOfTTL returns Deliver.expires. The low 16 bits of a time are a counter.
+func endOfTTL(e *storepb.Entry) uint64 {
+	if !e.GetOwnTtl() {
+		return 0
+	}
+	return e.GetExpires() << 16
 }
 
 // PayloadFor is the payload of a message for one device: its own, where it has

@@ -40,9 +40,9 @@ func appendFrequent(dst []byte, enc Encoding, e *storepb.Entry, device uint32) (
 	case *storepb.Entry_Message:
 		switch enc {
 		case Protobuf:
-			return appendDeliver(dst, e.GetSeq(), b.Message, device), true
+			return appendDeliver(dst, e, device), true
 		case JSON:
-			return appendDeliverJSON(dst, e.GetSeq(), b.Message, device)
+			return appendDeliverJSON(dst, e, device)
 		}
 	case *storepb.Entry_Receipt:
 		switch enc {
@@ -91,7 +91,7 @@ const (
 	deliverSeq, deliverID, deliverFrom, deliverConversation = 1, 2, 3, 4
 	deliverOrder, deliverTime, deliverKind                  = 5, 6, 7
 	deliverReplyTo, deliverPayload                          = 8, 9
-	deliverMentions, deliverRemovedBy                       = 10, 11
+	deliverMentions, deliverRemovedBy, deliverExpires       = 10, 11, 12
 
 	receiptSeq, receiptConversation, receiptBy        = 1, 2, 3
 	receiptDelivered, receiptRead, receiptUndelivered = 4, 5, 6
@@ -119,13 +119,14 @@ func appendSent(dst []byte, ref uint32, id []byte, peer string, m *nodepb.Sent) 
 	return appendVarint(dst, sentDuplicate, duplicate)
 }
 
-func appendDeliver(dst []byte, seq uint64, m *storepb.Message, device uint32) []byte {
+func appendDeliver(dst []byte, e *storepb.Entry, device uint32) []byte {
+	seq, m, expires := e.GetSeq(), e.GetMessage(), endOfTTL(e)
 	payload := PayloadFor(m, device)
 	from := sizeBytes(len(m.GetFrom())) + sizeVarint(uint64(m.GetDevice()))
 	body := sizeVarint(seq) + sizeBytes(textLen(m.GetId())) +
 		oneTag + protowire.SizeBytes(from) + sizePeer(m.GetPeer()) +
 		sizeVarint(m.GetOrder()) + sizeVarint(m.GetTime()) + sizeVarint(uint64(m.GetKind())) +
-		sizeBytes(textLen(m.GetReplyTo())) + sizeBytes(len(payload)) + sizeBytes(len(m.GetRemovedBy()))
+		sizeBytes(textLen(m.GetReplyTo())) + sizeBytes(len(payload)) + sizeBytes(len(m.GetRemovedBy())) + sizeVarint(expires)
 	for _, user := range m.GetMentions() {
 		body += oneTag + protowire.SizeBytes(len(user))
 	}
@@ -148,7 +149,8 @@ func appendDeliver(dst []byte, seq uint64, m *storepb.Message, device uint32) []
 	for _, user := range m.GetMentions() {
 		dst = append(appendHead(dst, deliverMentions, len(user)), user...)
 	}
-	return appendString(dst, deliverRemovedBy, m.GetRemovedBy())
+	dst = appendString(dst, deliverRemovedBy, m.GetRemovedBy())
+	return appendVarint(dst, deliverExpires, expires)
 }
 
 func appendReceipt(dst []byte, seq uint64, r *storepb.Receipt) []byte {

@@ -68,7 +68,7 @@ var allEncodings = []Encoding{JSON, Protobuf, EventStream}
 func TestAppendEntryAgrees(t *testing.T) {
 	v := values{rand.New(rand.NewPCG(1, 2))}
 	for range repeats(20_000) {
-		e := &storepb.Entry{Seq: v.number(), Body: &storepb.Entry_Message{Message: &storepb.Message{
+		e := &storepb.Entry{Seq: v.number(), Expires: v.number(), OwnTtl: v.IntN(2) == 0, Body: &storepb.Entry_Message{Message: &storepb.Message{
 			Id: v.id(t), From: v.user(), Device: uint32(v.number()), Peer: v.user(),
 			Order: v.number(), Time: v.number(), Kind: uint32(v.IntN(13)), ReplyTo: v.id(t),
 			Payload: make([]byte, v.IntN(300)), Payloads: []*storepb.DevicePayload{{Device: 2, Payload: []byte("two")}},

@@ -147,14 +147,15 @@ func appendSentJSON(dst []byte, ref uint32, id []byte, peer string, m *nodepb.Se
 	return o.end(), true
 }
 
-func appendDeliverJSON(dst []byte, seq uint64, m *storepb.Message, device uint32) ([]byte, bool) {
+func appendDeliverJSON(dst []byte, e *storepb.Entry, device uint32) ([]byte, bool) {
+	m := e.GetMessage()
 	kind, known := clientpb.Kind_name[int32(m.GetKind())]
 	if !known || !plain(m.GetFrom()) || !plain(m.GetPeer()) || !plain(m.GetRemovedBy()) ||
 		slices.ContainsFunc(m.GetMentions(), func(user string) bool { return !plain(user) }) {
 		return dst, false
 	}
 	o := begin(dst, 0, "deliver")
-	o.uint64("seq", seq)
+	o.uint64("seq", e.GetSeq())
 	o.id("id", m.GetId())
 	o.from(m.GetFrom(), m.GetDevice())
 	o.peer(m.GetPeer())
@@ -167,6 +168,7 @@ func appendDeliverJSON(dst []byte, seq uint64, m *storepb.Message, device uint32
 	o.bytes("payload", PayloadFor(m, device))
 	o.texts("mentions", m.GetMentions())
 	o.text("removedBy", m.GetRemovedBy())
+	o.uint64("expires", endOfTTL(e))
 	return o.end(), true
 }
 

@@ -1560,7 +1560,9 @@ type Welcome struct {
 	// "edit-profile", "look-up", "encrypt".
 	Cannot []string `protobuf:"bytes,9,rep,name=cannot,proto3" json:"cannot,omitempty"`
 	// keeps_order is set if a send may have keep_order.
-	KeepsOrder    bool `protobuf:"varint,10,opt,name=keeps_order,json=keepsOrder,proto3" json:"keeps_order,omitempty"`
+	KeepsOrder bool `protobuf:"varint,10,opt,name=keeps_order,json=keepsOrder,proto3" json:"keeps_order,omitempty"`
+	// time_to_live is how long the server lets a message wait.
+	TimeToLive    *durationpb.Duration `protobuf:"bytes,11,opt,name=time_to_live,json=timeToLive,proto3" json:"time_to_live,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1663,6 +1665,13 @@ func (x *Welcome) GetKeepsOrder() bool {
 		return x.KeepsOrder
 	}
 	return false
+}
+
+func (x *Welcome) GetTimeToLive() *durationpb.Duration {
+	if x != nil {
+		return x.TimeToLive
+	}
+	return nil
 }
 
 // Rate is a token bucket: a refill rate per second and a burst size.
@@ -1954,7 +1963,10 @@ type Deliver struct {
 	Mentions     []string               `protobuf:"bytes,10,rep,name=mentions,proto3" json:"mentions,omitempty"`
 	// removed_by is set in a deletion that the server has made: the user who
 	// removed the message, or "*" for the server API.
-	RemovedBy     string `protobuf:"bytes,11,opt,name=removed_by,json=removedBy,proto3" json:"removed_by,omitempty"`
+	RemovedBy string `protobuf:"bytes,11,opt,name=removed_by,json=removedBy,proto3" json:"removed_by,omitempty"`
+	// expires is the end of the ttl that the sender has chosen, in the form of
+	// time. It is 0 if the message may wait for the server's time_to_live.
+	Expires       uint64 `protobuf:"varint,12,opt,name=expires,proto3" json:"expires,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2064,6 +2076,13 @@ func (x *Deliver) GetRemovedBy() string {
 		return x.RemovedBy
 	}
 	return ""
+}
+
+func (x *Deliver) GetExpires() uint64 {
+	if x != nil {
+		return x.Expires
+	}
+	return 0
 }
 
 // Range of orders, both ends included.
@@ -3879,7 +3898,7 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\x02to\x18\x01 \x01(\v2\x1f.rookery.client.v1.ConversationR\x02to\x12\x14\n" +
 	"\x05bytes\x18\x02 \x01(\fR\x05bytes\x12\x12\n" +
 	"\x04wake\x18\x03 \x01(\bR\x04wake\"\x06\n" +
-	"\x04Ping\"\xb6\x02\n" +
+	"\x04Ping\"\xf3\x02\n" +
 	"\aWelcome\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\rR\x06device\x12\x18\n" +
@@ -3892,7 +3911,9 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\x06cannot\x18\t \x03(\tR\x06cannot\x12\x1f\n" +
 	"\vkeeps_order\x18\n" +
 	" \x01(\bR\n" +
-	"keepsOrder\";\n" +
+	"keepsOrder\x12;\n" +
+	"\ftime_to_live\x18\v \x01(\v2\x19.google.protobuf.DurationR\n" +
+	"timeToLive\";\n" +
 	"\x04Rate\x12\x1d\n" +
 	"\n" +
 	"per_second\x18\x01 \x01(\x01R\tperSecond\x12\x14\n" +
@@ -3919,7 +3940,7 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\tduplicate\x18\x05 \x01(\bR\tduplicate\x12\x1d\n" +
 	"\apayload\x18\x06 \x01(\fH\x00R\apayload\x88\x01\x01B\n" +
 	"\n" +
-	"\b_payload\"\xe6\x02\n" +
+	"\b_payload\"\x80\x03\n" +
 	"\aDeliver\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12-\n" +
@@ -3933,7 +3954,8 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\bmentions\x18\n" +
 	" \x03(\tR\bmentions\x12\x1d\n" +
 	"\n" +
-	"removed_by\x18\v \x01(\tR\tremovedBy\"1\n" +
+	"removed_by\x18\v \x01(\tR\tremovedBy\x12\x18\n" +
+	"\aexpires\x18\f \x01(\x04R\aexpires\"1\n" +
 	"\x05Range\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\x04R\x05first\x12\x12\n" +
 	"\x04last\x18\x02 \x01(\x04R\x04last\"\xf2\x01\n" +
@@ -4199,47 +4221,48 @@ var file_rookery_client_v1_client_proto_depIdxs = []int32{
 	6,  // 34: rookery.client.v1.SignalTo.to:type_name -> rookery.client.v1.Conversation
 	47, // 35: rookery.client.v1.Welcome.heartbeat:type_name -> google.protobuf.Duration
 	19, // 36: rookery.client.v1.Welcome.limits:type_name -> rookery.client.v1.Limits
-	18, // 37: rookery.client.v1.Limits.sends:type_name -> rookery.client.v1.Rate
-	18, // 38: rookery.client.v1.Limits.typing:type_name -> rookery.client.v1.Rate
-	18, // 39: rookery.client.v1.Limits.watch:type_name -> rookery.client.v1.Rate
-	18, // 40: rookery.client.v1.Limits.signals:type_name -> rookery.client.v1.Rate
-	18, // 41: rookery.client.v1.Limits.frames:type_name -> rookery.client.v1.Rate
-	6,  // 42: rookery.client.v1.Sent.conversation:type_name -> rookery.client.v1.Conversation
-	7,  // 43: rookery.client.v1.Deliver.from:type_name -> rookery.client.v1.Device
-	6,  // 44: rookery.client.v1.Deliver.conversation:type_name -> rookery.client.v1.Conversation
-	0,  // 45: rookery.client.v1.Deliver.kind:type_name -> rookery.client.v1.Kind
-	6,  // 46: rookery.client.v1.Receipt.conversation:type_name -> rookery.client.v1.Conversation
-	22, // 47: rookery.client.v1.Receipt.undelivered:type_name -> rookery.client.v1.Range
-	40, // 48: rookery.client.v1.GroupEvent.created:type_name -> rookery.client.v1.GroupEvent.Created
-	41, // 49: rookery.client.v1.GroupEvent.added:type_name -> rookery.client.v1.GroupEvent.Added
-	42, // 50: rookery.client.v1.GroupEvent.removed:type_name -> rookery.client.v1.GroupEvent.Removed
-	43, // 51: rookery.client.v1.GroupEvent.role_changed:type_name -> rookery.client.v1.GroupEvent.RoleChanged
-	44, // 52: rookery.client.v1.GroupEvent.updated:type_name -> rookery.client.v1.GroupEvent.Updated
-	45, // 53: rookery.client.v1.GroupEvent.deleted:type_name -> rookery.client.v1.GroupEvent.Deleted
-	1,  // 54: rookery.client.v1.GroupMember.role:type_name -> rookery.client.v1.Role
-	27, // 55: rookery.client.v1.DeviceEvent.linked:type_name -> rookery.client.v1.DeviceInfo
-	48, // 56: rookery.client.v1.DeviceInfo.linked_at:type_name -> google.protobuf.Timestamp
-	48, // 57: rookery.client.v1.Presence.last_seen:type_name -> google.protobuf.Timestamp
-	7,  // 58: rookery.client.v1.TypingNotice.from:type_name -> rookery.client.v1.Device
-	6,  // 59: rookery.client.v1.TypingNotice.conversation:type_name -> rookery.client.v1.Conversation
-	7,  // 60: rookery.client.v1.Signal.from:type_name -> rookery.client.v1.Device
-	7,  // 61: rookery.client.v1.Error.missing:type_name -> rookery.client.v1.Device
-	7,  // 62: rookery.client.v1.Error.extra:type_name -> rookery.client.v1.Device
-	7,  // 63: rookery.client.v1.Post.from:type_name -> rookery.client.v1.Device
-	0,  // 64: rookery.client.v1.Post.kind:type_name -> rookery.client.v1.Kind
-	2,  // 65: rookery.client.v1.GroupEvent.Created.who_may_send:type_name -> rookery.client.v1.Who
-	2,  // 66: rookery.client.v1.GroupEvent.Created.who_may_add:type_name -> rookery.client.v1.Who
-	25, // 67: rookery.client.v1.GroupEvent.Created.members:type_name -> rookery.client.v1.GroupMember
-	46, // 68: rookery.client.v1.GroupEvent.Added.roles:type_name -> rookery.client.v1.GroupEvent.Added.RolesEntry
-	25, // 69: rookery.client.v1.GroupEvent.RoleChanged.members:type_name -> rookery.client.v1.GroupMember
-	2,  // 70: rookery.client.v1.GroupEvent.Updated.who_may_send:type_name -> rookery.client.v1.Who
-	2,  // 71: rookery.client.v1.GroupEvent.Updated.who_may_add:type_name -> rookery.client.v1.Who
-	1,  // 72: rookery.client.v1.GroupEvent.Added.RolesEntry.value:type_name -> rookery.client.v1.Role
-	73, // [73:73] is the sub-list for method output_type
-	73, // [73:73] is the sub-list for method input_type
-	73, // [73:73] is the sub-list for extension type_name
-	73, // [73:73] is the sub-list for extension extendee
-	0,  // [0:73] is the sub-list for field type_name
+	47, // 37: rookery.client.v1.Welcome.time_to_live:type_name -> google.protobuf.Duration
+	18, // 38: rookery.client.v1.Limits.sends:type_name -> rookery.client.v1.Rate
+	18, // 39: rookery.client.v1.Limits.typing:type_name -> rookery.client.v1.Rate
+	18, // 40: rookery.client.v1.Limits.watch:type_name -> rookery.client.v1.Rate
+	18, // 41: rookery.client.v1.Limits.signals:type_name -> rookery.client.v1.Rate
+	18, // 42: rookery.client.v1.Limits.frames:type_name -> rookery.client.v1.Rate
+	6,  // 43: rookery.client.v1.Sent.conversation:type_name -> rookery.client.v1.Conversation
+	7,  // 44: rookery.client.v1.Deliver.from:type_name -> rookery.client.v1.Device
+	6,  // 45: rookery.client.v1.Deliver.conversation:type_name -> rookery.client.v1.Conversation
+	0,  // 46: rookery.client.v1.Deliver.kind:type_name -> rookery.client.v1.Kind
+	6,  // 47: rookery.client.v1.Receipt.conversation:type_name -> rookery.client.v1.Conversation
+	22, // 48: rookery.client.v1.Receipt.undelivered:type_name -> rookery.client.v1.Range
+	40, // 49: rookery.client.v1.GroupEvent.created:type_name -> rookery.client.v1.GroupEvent.Created
+	41, // 50: rookery.client.v1.GroupEvent.added:type_name -> rookery.client.v1.GroupEvent.Added
+	42, // 51: rookery.client.v1.GroupEvent.removed:type_name -> rookery.client.v1.GroupEvent.Removed
+	43, // 52: rookery.client.v1.GroupEvent.role_changed:type_name -> rookery.client.v1.GroupEvent.RoleChanged
+	44, // 53: rookery.client.v1.GroupEvent.updated:type_name -> rookery.client.v1.GroupEvent.Updated
+	45, // 54: rookery.client.v1.GroupEvent.deleted:type_name -> rookery.client.v1.GroupEvent.Deleted
+	1,  // 55: rookery.client.v1.GroupMember.role:type_name -> rookery.client.v1.Role
+	27, // 56: rookery.client.v1.DeviceEvent.linked:type_name -> rookery.client.v1.DeviceInfo
+	48, // 57: rookery.client.v1.DeviceInfo.linked_at:type_name -> google.protobuf.Timestamp
+	48, // 58: rookery.client.v1.Presence.last_seen:type_name -> google.protobuf.Timestamp
+	7,  // 59: rookery.client.v1.TypingNotice.from:type_name -> rookery.client.v1.Device
+	6,  // 60: rookery.client.v1.TypingNotice.conversation:type_name -> rookery.client.v1.Conversation
+	7,  // 61: rookery.client.v1.Signal.from:type_name -> rookery.client.v1.Device
+	7,  // 62: rookery.client.v1.Error.missing:type_name -> rookery.client.v1.Device
+	7,  // 63: rookery.client.v1.Error.extra:type_name -> rookery.client.v1.Device
+	7,  // 64: rookery.client.v1.Post.from:type_name -> rookery.client.v1.Device
+	0,  // 65: rookery.client.v1.Post.kind:type_name -> rookery.client.v1.Kind
+	2,  // 66: rookery.client.v1.GroupEvent.Created.who_may_send:type_name -> rookery.client.v1.Who
+	2,  // 67: rookery.client.v1.GroupEvent.Created.who_may_add:type_name -> rookery.client.v1.Who
+	25, // 68: rookery.client.v1.GroupEvent.Created.members:type_name -> rookery.client.v1.GroupMember
+	46, // 69: rookery.client.v1.GroupEvent.Added.roles:type_name -> rookery.client.v1.GroupEvent.Added.RolesEntry
+	25, // 70: rookery.client.v1.GroupEvent.RoleChanged.members:type_name -> rookery.client.v1.GroupMember
+	2,  // 71: rookery.client.v1.GroupEvent.Updated.who_may_send:type_name -> rookery.client.v1.Who
+	2,  // 72: rookery.client.v1.GroupEvent.Updated.who_may_add:type_name -> rookery.client.v1.Who
+	1,  // 73: rookery.client.v1.GroupEvent.Added.RolesEntry.value:type_name -> rookery.client.v1.Role
+	74, // [74:74] is the sub-list for method output_type
+	74, // [74:74] is the sub-list for method input_type
+	74, // [74:74] is the sub-list for extension type_name
+	74, // [74:74] is the sub-list for extension extendee
+	0,  // [0:74] is the sub-list for field type_name
 }
 
 func init() { file_rookery_client_v1_client_proto_init() }

@@ -84,6 +84,8 @@ export interface Message {
   replyTo?: string;
   /** In a `delete` that the server has made: the user who removed the message, or `*` for the backend. */
   removedBy?: string;
+  /** In a mailbox: the end of the sender's `ttl`, in the form of `time`. */
+  expires?: bigint;
   /** User ids, or `*key` if the message has passed the hook or the rules only as a key. */
   mentions?: string[];
   /** This device's own payload, if the sender gave one per device. */

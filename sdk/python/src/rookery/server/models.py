@@ -105,6 +105,8 @@ class Message(Model):
     reply_to: str | None = None
     removed_by: str | None = None
     """In a `delete` that the server has made: the user who removed the message, or `*` for the backend."""
+    expires: int | None = None
+    """In a mailbox: the end of the sender's `ttl`, in the form of `time`."""
     mentions: list[str] = field(default_factory=list)
     """User ids, or `*key` if the message has passed the hook or the rules only as a key."""
     payload: bytes | None = field(default=None, repr=False)
