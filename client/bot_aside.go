@@ -19,6 +19,10 @@ const (
 	asideCapacity = 64 << 20
 	asideSmallest = 4 << 10 // what a message counts as at least, which also limits their number
 
+	// A message that still fails when the handler has succeeded for another, this much later, is taken
+	// to fail by itself and not by an outage.
+	asideTrial = 24 * time.Hour
+
 	keyAside = core.KeyBot + "aside/" // + 16 decimal digits: JSON of task
 )
 
@@ -35,8 +39,20 @@ type task struct {
 	key      string
 	size     int
 	dueAt    time.Time
-	failures int  // since the start of the bot
+	attempts uint // since the start of the bot
 	passed   bool // a later message of the conversation has succeeded, so no message waits for this task any more
+
+	failsAlone bool // see asideTrial
+}
+
+// end returns when the message disappears or its sender's TTL ends, or 0.
+func (t *task) end() Time {
+	m := t.Message
+	if t.Timer == nil || *t.Timer == 0 {
+		return m.Expires
+	}
+	disappears := m.Time + Time(*t.Timer)*1000<<16
+	return min(disappears, cmp.Or(m.Expires, disappears))
 }
 
 func (t *task) record() Record {
@@ -62,7 +78,10 @@ type aside struct {
 	unacked  []uint64                 // tickets
 	lastDone uint64                   // the highest ticket of a message that is done
 	size     int
+	sizes    map[string]int // by sender
 	count    uint64
+
+	succeededAt time.Time // the handler's last success
 }
 
 // loadAside makes all messages due, because a start may bring a repaired handler.
@@ -71,7 +90,7 @@ func loadAside(c *Client) (*aside, error) {
 	if _, err := c.request(context.Background(), request{inspect: func(m *core.Machine) { records = m.BotRecords() }}); err != nil {
 		return nil, err
 	}
-	a := &aside{client: c, tasks: map[Conversation][]*task{}, busy: map[Conversation]bool{}, restored: map[string]*task{}}
+	a := &aside{client: c, tasks: map[Conversation][]*task{}, busy: map[Conversation]bool{}, restored: map[string]*task{}, sizes: map[string]int{}}
 	for _, key := range slices.Sorted(maps.Keys(records)) {
 		if number, ok := strings.CutPrefix(key, keyAside); ok {
 			t := &task{key: key}
@@ -120,19 +139,18 @@ func (a *aside) headLocked(conv Conversation) *task {
 	return nil
 }
 
-// add reports whether there was room. A conversation that fills a tenth of the room loses its
-// oldest message instead, so that one user cannot stop the bot.
+// add reports whether there was room.
 func (a *aside) add(t *task, pause time.Duration) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for a.size >= asideCapacity {
-		largest := a.tasks[slices.MaxFunc(a.turns, func(x, y Conversation) int { return sizeOf(a.tasks[x]) - sizeOf(a.tasks[y]) })]
-		if sizeOf(largest) < asideCapacity/10 {
+		spare := a.spareLocked()
+		if spare == nil {
 			return false
 		}
-		m := largest[0].Message
-		a.client.log().Error("a message is dropped, because too many of its conversation are set aside", "conversation", m.Conversation, "id", m.ID)
-		a.removeLocked(largest[0])
+		m := spare.Message
+		a.client.log().Error("a message is dropped, because too many are set aside", "conversation", m.Conversation, "id", m.ID)
+		a.removeLocked(spare)
 	}
 
 	if m := t.Message; isDeletionOrTimer(m) {
@@ -152,11 +170,28 @@ func (a *aside) add(t *task, pause time.Duration) bool {
 	return true
 }
 
-func sizeOf(tasks []*task) (size int) {
-	for _, t := range tasks {
-		size += t.size
+// spareLocked returns the task that makes way for a new one, or nil. That is the oldest of the largest sender
+// if that sender fills a tenth of the room, so that one user cannot stop the bot. Otherwise it is the oldest that
+// fails alone, so that such messages do not stop the bot as they add up.
+func (a *aside) spareLocked() (oldest *task) {
+	isSpare := func(t *task) bool { return t.failsAlone }
+	if largest := slices.Max(slices.Collect(maps.Values(a.sizes))); largest >= asideCapacity/10 {
+		isSpare = func(t *task) bool { return a.sizes[t.Message.From.User] == largest }
 	}
-	return size
+	for _, tasks := range a.tasks {
+		if i := slices.IndexFunc(tasks, isSpare); i >= 0 && (oldest == nil || tasks[i].key < oldest.key) {
+			oldest = tasks[i]
+		}
+	}
+	return oldest
+}
+
+func (a *aside) resizeLocked(t *task, by int) {
+	user := t.Message.From.User
+	a.size += by
+	if a.sizes[user] += by; a.sizes[user] == 0 {
+		delete(a.sizes, user)
+	}
 }
 
 func (a *aside) insertLocked(t *task, bytes int) {
@@ -166,7 +201,7 @@ func (a *aside) insertLocked(t *task, bytes int) {
 	}
 	t.size = max(bytes, asideSmallest)
 	a.tasks[conv] = append(a.tasks[conv], t)
-	a.size += t.size
+	a.resizeLocked(t, t.size)
 }
 
 // recognize reports whether the store had this message at the start, and then takes over its ticket.
@@ -261,7 +296,7 @@ func (a *aside) apply(m *Message) {
 	})...)
 }
 
-// expire removes the messages that have disappeared.
+// expire removes the messages that have disappeared, or whose TTL has ended.
 func (a *aside) expire() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -272,7 +307,8 @@ func (a *aside) expire() {
 	var expired []*task
 	for _, tasks := range a.tasks {
 		for _, t := range tasks {
-			if t.Timer != nil && *t.Timer > 0 && now.Sub(t.Message.Time.Wall()) >= time.Duration(*t.Timer)*time.Second {
+			if end := t.end(); end != 0 && !now.Before(end.Wall()) {
+				a.client.log().Warn("a message is dropped, because its ttl or timer has ended", "conversation", t.Message.Conversation, "id", t.Message.ID)
 				expired = append(expired, t)
 			}
 		}
@@ -319,7 +355,13 @@ func (a *aside) postpone(t *task) {
 		pause = max(pause, shortestBehind)
 	}
 	t.dueAt = time.Now().Add(pause)
-	t.failures++
+	t.failsAlone = t.failsAlone || a.succeededAt.Sub(t.Since) >= asideTrial
+}
+
+func (a *aside) noteSuccess() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.succeededAt = time.Now()
 }
 
 // remove ends a task. An outage may have ended, so the conversation's waiting messages are due.
@@ -346,7 +388,7 @@ func (a *aside) removeLocked(tasks ...*task) {
 			delete(a.tasks, conv)
 			a.turns = slices.DeleteFunc(a.turns, func(other Conversation) bool { return other == conv })
 		}
-		a.size -= t.size
+		a.resizeLocked(t, -t.size)
 		a.ackLocked(t.ticket) // first, or a crash could bring the message back as a new one
 		records = append(records, Record{Key: t.key})
 	}

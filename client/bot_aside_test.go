@@ -15,6 +15,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"google.golang.org/protobuf/types/known/durationpb"
+
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 )
 
@@ -45,7 +47,11 @@ type outageBot struct {
 }
 
 func startOutageBot(t *testing.T, store Store, rest fakeREST) *outageBot {
-	s, b := newFakeServer(t), &outageBot{t: t}
+	return startOutageBotAt(newFakeServer(t), store, rest)
+}
+
+func startOutageBotAt(s *fakeServer, store Store, rest fakeREST) *outageBot {
+	t, b := s.t, &outageBot{t: s.t}
 	c := connectTo(t, s, Config{Store: store, HTTPClient: &http.Client{Transport: rest}, Logger: b.log.logger()})
 	stop := startBot(t, c, func(_ context.Context, m *Incoming) error {
 		if b.attempts.Add(1); b.isDown.Load() || strings.HasPrefix(m.Text(), "bad") {
@@ -131,26 +137,76 @@ func TestBotSetsFailingMessagesAside(t *testing.T) {
 	})
 }
 
-// A partition costs no message, however long it lasts.
-func TestBotDropsAMessageAfterADay(t *testing.T) {
-	for _, status := range []int{http.StatusOK, http.StatusServiceUnavailable} {
+// A message outlasts a long outage of the bot's database, at the cost of few attempts and fewer lines of the log.
+func TestBotKeepsAMessageForOverADay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := startOutageBot(t, linked(t), answeringREST())
+		defer b.stop()
+		b.isDown.Store(true)
+		b.conn.send(deliverFrame(1, "kept"))
+		b.after(25*time.Hour, "", 0)
+		if lines := strings.Count(b.log.settled(), "the handler has failed"); lines != 11 || b.attempts.Load() > 125 {
+			t.Errorf("%d of %d attempts are logged", lines, b.attempts.Load())
+		}
+		b.isDown.Store(false)
+		b.after(16*time.Minute, "kept", 1)
+	})
+}
+
+// A message waits in the store as long as on the server. A partition costs no message, however long it lasts.
+func TestBotDropsAMessageAfterTheTimeToLive(t *testing.T) {
+	const day = 24 * time.Hour
+	for name, test := range map[string]struct {
+		age, timeToLive time.Duration
+		status          int
+		left            string
+	}{
+		"within the default": {29 * day, 0, http.StatusOK, "bad"},
+		"beyond the default": {31 * day, 0, http.StatusOK, ""},
+		"a longer setting":   {31 * day, 90 * day, http.StatusOK, "bad"},
+		"a shorter setting":  {2 * time.Hour, time.Hour, http.StatusOK, ""},
+		"a partition":        {31 * day, 30 * day, http.StatusServiceUnavailable, "bad"},
+	} {
 		synctest.Test(t, func(t *testing.T) {
-			store, rest := linked(t), answeringREST()
-			rest["GET /v1/users/bob"] = func(string) (int, string) { return status, `{"code":"unavailable"}` }
+			s, store, rest := newFakeServer(t), linked(t), answeringREST()
+			s.timeToLive = durationpb.New(test.timeToLive)
+			rest["GET /v1/users/bob"] = func(string) (int, string) { return test.status, `{"code":"unavailable"}` }
 			b := startOutageBot(t, store, rest)
-			defer b.stop()
 			b.conn.send(deliverFrame(1, "bad"))
-			b.after(23*time.Hour, "", 0)
-			if status != http.StatusOK {
-				b.after(2*time.Hour, "", 0)
-				return
-			}
-			b.after(2*time.Hour, "", 1)
-			if log := b.log.settled(); setAside(t, store) != "" || !strings.Contains(log, "failed for a day") || b.attempts.Load() > 130 {
-				t.Errorf("after %d attempts, the store has %q", b.attempts.Load(), setAside(t, store))
+			b.after(time.Second, "", 0)
+			b.stop()
+
+			<-time.After(test.age)
+			b = startOutageBotAt(s, store, rest)
+			defer b.stop()
+			b.after(time.Hour, "", 0)
+			isLogged := strings.Contains(b.log.settled(), "is dropped")
+			if left := setAside(t, store); left != test.left || isLogged != (left == "") || b.attempts.Load() < botAttempts {
+				t.Errorf("%s: after %d attempts, the store has %q; logged: %v", name, b.attempts.Load(), left, isLogged)
 			}
 		})
 	}
+}
+
+// The apps give each message its chat's timer as its TTL. So the TTL ends a message whose timer the bot never got.
+func TestBotDropsAMessageAtTheEndOfItsTTL(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := linked(t)
+		b := startOutageBot(t, store, answeringREST())
+		f := deliverFrame(1, "bad")
+		f.GetDeliver().Expires = uint64(time.Minute.Milliseconds()) << 16 // the fake server's clock is 0 at each welcome
+		b.conn.send(f)
+		b.after(time.Second, "", 0)
+		b.stop()
+
+		b = startOutageBot(t, store, answeringREST())
+		defer b.stop()
+		for _, want := range []string{"bad", ""} {
+			if b.after(40*time.Second, "", 0); setAside(t, store) != want {
+				t.Errorf("the store has %q, want %q", setAside(t, store), want)
+			}
+		}
+	})
 }
 
 // After a restart, a message that is both in the store and unacked is handled once.
@@ -261,21 +317,51 @@ func TestAsideInAnEncryptedChat(t *testing.T) {
 	})
 }
 
-// A full store costs a message only to a conversation that fills much of it.
+// fullAside has 64 messages of a MiB from so many users. Each is a day old, and in a group of its own.
+func fullAside(t *testing.T, users int) (a *aside, tasks []*task) {
+	c := connectTo(t, newFakeServer(t), Config{Logger: (&notes{}).logger()})
+	t.Cleanup(func() { _ = c.Close() })
+	a, _ = loadAside(c)
+	for i := range 64 {
+		m := &Message{From: Device{User: fmt.Sprint("user", i%users)}, Conversation: InGroup(fmt.Sprint("g_", i))}
+		tasks = append(tasks, &task{Message: m, Since: time.Now().Add(-asideTrial), key: fmt.Sprintf("%s%016d", keyAside, i)})
+		a.insertLocked(tasks[i], 1<<20)
+	}
+	a.count = 64
+	return a, tasks
+}
+
+// A user who fills much of the room loses a message, and cannot stop the bot by writing in many groups.
 func TestAsideIsBounded(t *testing.T) {
 	for users, wantRoom := range map[int]bool{2: true, 16: false} {
 		synctest.Test(t, func(t *testing.T) {
-			c := connectTo(t, newFakeServer(t), Config{Logger: (&notes{}).logger()})
-			defer c.Close()
-			a, _ := loadAside(c)
-			for i := range 64 {
-				a.insertLocked(&task{Message: &Message{Conversation: With(fmt.Sprint("user", i%users))}}, 1<<20)
-			}
-			if hasRoom := a.add(&task{Message: &Message{Conversation: With("bob")}}, 0); hasRoom != wantRoom || a.size > asideCapacity {
+			a, tasks := fullAside(t, users)
+			hasRoom := a.add(&task{Message: &Message{Conversation: With("bob")}}, 0)
+			if hasRoom != wantRoom || a.hasLocked(tasks[0]) == wantRoom || a.size > asideCapacity {
 				t.Errorf("with %d users, add returns %v, and the size is %d", users, hasRoom, a.size)
 			}
 		})
 	}
+}
+
+// Messages that always fail add up over weeks, and must not stop a bot that works. An outage and its end cost no message.
+func TestFullAsideDropsWhatFailsAlone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, tasks := fullAside(t, 16)
+		check := func(when string, wantRoom bool) {
+			if a.add(&task{Message: &Message{Conversation: With("bob")}}, 0) != wantRoom || a.hasLocked(tasks[5]) == wantRoom {
+				t.Errorf("%s, want room: %v", when, wantRoom)
+			}
+		}
+		a.succeededAt = tasks[5].Since
+		a.postpone(tasks[5])
+		check("in an outage", false)
+		a.noteSuccess()
+		check("at the end of an outage", false)
+		a.postpone(tasks[9])
+		a.postpone(tasks[5])
+		check("after another failure", true)
+	})
 }
 
 // A proxy that fails only for uploads stops no other user, and the log names the proxy.

@@ -5,15 +5,15 @@ import (
 	"errors"
 	"slices"
 	"time"
+
+	"github.com/rookery-im/rookery/client/internal/core"
 )
 
 const (
 	botRetriers = 8 // how many of the botHandlers may work on messages that are set aside
 	botTick     = time.Second
 
-	// A message is dropped after botLifetime, which is that of a webhook. A bot that has just
-	// started first makes botAttempts more.
-	botLifetime = 24 * time.Hour
+	defaultTimeToLive = 30 * 24 * time.Hour // for a server whose welcome has none
 )
 
 // keepRetrying gives the handler the messages that are set aside, until the run ends.
@@ -65,25 +65,33 @@ func (b *bot) retryInOrder(head, due *task) {
 // retry returns false if the handler has failed.
 func (b *bot) retry(t *task) bool {
 	m, timer := t.Message, b.timerOf(t)
-	if b.aside.update(t, timer, t.Replies) && timer != nil && *timer > 0 {
+	if b.aside.update(t, timer, t.Replies) && t.end() != 0 {
 		b.aside.expire()
 	}
 	if b.ending() || !b.aside.update(t, timer, t.Replies) {
 		return true
 	}
 
-	replies, isHandled := b.attempt(m, t.Replies)
+	replies, isHandled := b.attempt(t, t.Replies)
 	if isHandled {
 		b.aside.remove(t)
 		return true
 	}
 	b.aside.update(t, timer, slices.Concat(t.Replies, replies))
 	b.aside.postpone(t)
-	if time.Since(t.Since) >= botLifetime && t.failures >= botAttempts && !b.isAway(m.Conversation) {
-		b.client.log().Error("a message is dropped, because its handler has failed for a day", "conversation", m.Conversation, "id", m.ID)
+	if b.isTooOld(t) && !b.isAway(m.Conversation) {
+		b.client.log().Error("a message is dropped, because its handler has failed for the server's time-to-live", "conversation", m.Conversation, "id", m.ID)
 		b.aside.remove(t)
 	}
 	return false
+}
+
+// isTooOld reports whether a message has waited for as long as the server lets one wait. A bot that has
+// just started first makes botAttempts more attempts.
+func (b *bot) isTooOld(t *task) bool {
+	var timeToLive time.Duration
+	_, err := b.client.request(b.handling, request{inspect: func(m *core.Machine) { timeToLive = m.TimeToLive() }})
+	return err == nil && t.attempts >= botAttempts && time.Since(t.Since) >= cmp.Or(timeToLive, defaultTimeToLive)
 }
 
 // timerOf returns nil if the server does not answer.

@@ -228,7 +228,7 @@ func (c *cipher) Receive(e core.Event) (core.Event, bool) {
 			Kind: int32(kind(e.GetKind())), ReplyTo: e.GetReplyTo(), Payload: e.GetPayload(), Order: e.GetOrder(),
 			Mentions: e.GetMentions(), RemovedBy: e.GetRemovedBy(), TimeMs: Time(e.GetTime()).Wall().UnixMilli(),
 		}
-		frame.Body = &clientpb.ServerFrame_Deliver{Deliver: &clientpb.Deliver{Seq: e.GetSeq(), Order: e.GetOrder(), Time: e.GetTime()}}
+		frame.Body = &clientpb.ServerFrame_Deliver{Deliver: &clientpb.Deliver{Seq: e.GetSeq(), Order: e.GetOrder(), Time: e.GetTime(), Expires: e.GetExpires()}}
 	case *clientpb.GroupEvent:
 		in = e2ee.Incoming{GroupEvent: true, Conversation: e2ee.Conversation{Group: e.GetGroup()}, Members: memberChange(e)}
 		frame.Body = &clientpb.ServerFrame_GroupEvent{GroupEvent: e}
@@ -321,7 +321,7 @@ func (c *cipher) Peek(i int) core.Event {
 	return &Message{
 		Seq: d.GetSeq(), ID: in.ID, From: Device(in.From), Conversation: Conversation(in.Conversation), Order: d.GetOrder(), Time: Time(d.GetTime()),
 		Kind: Kind(in.Kind), ReplyTo: in.ReplyTo, Payload: in.Payload, Protection: protection(item.Protection), Replaces: item.Replaces,
-		Mentions: in.Mentions, RemovedBy: in.RemovedBy,
+		Mentions: in.Mentions, RemovedBy: in.RemovedBy, Expires: Time(d.GetExpires()),
 	}
 }
 

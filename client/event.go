@@ -32,6 +32,8 @@ type Message struct {
 	// RemovedBy is set in a deletion that RemoveMessage may have made: a user, or "*" for the backend.
 	// If the deletion is Encrypted, it comes from an admin, and applies whoever wrote its target.
 	RemovedBy string
+	// Expires is the end of the TTL that the sender has chosen, or 0. A message from the history has none.
+	Expires Time `json:",omitempty"`
 }
 
 // Receipt is an Event: how far a conversation has been delivered and read. Both

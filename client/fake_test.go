@@ -23,6 +23,8 @@ type fakeServer struct {
 	t     *testing.T
 	dials chan *fakeConn // each connection, as it is opened
 
+	timeToLive *durationpb.Duration // for the welcome
+
 	mu   sync.Mutex
 	down bool
 	urls []string
@@ -156,7 +158,7 @@ func (s *fakeServer) greet() *fakeConn {
 			s.t.Fatal("the first frame is not hello")
 		}
 		c.send(&clientpb.ServerFrame{Body: &clientpb.ServerFrame_Welcome{Welcome: &clientpb.Welcome{
-			User: "alice", Device: 1, Heartbeat: durationpb.New(30 * time.Second), Node: "n1",
+			User: "alice", Device: 1, Heartbeat: durationpb.New(30 * time.Second), Node: "n1", TimeToLive: s.timeToLive,
 			Limits: &clientpb.Limits{Payload: 64 << 10, Message: 512 << 10, DevicePayloads: 256 << 10, InFlight: 256, InFlightPerConversation: 64, Sends: &clientpb.Rate{PerSecond: 1000, Burst: 1000}},
 		}}}, &clientpb.ServerFrame{Body: &clientpb.ServerFrame_Drained{Drained: &clientpb.Drained{}}})
 		return c

@@ -173,3 +173,35 @@ func TestBotObeysItsOwnTimer(t *testing.T) {
 		return cmp.Or(err, errors.New("no record has the timer"))
 	})
 }
+
+// A bot needs the end of a message's TTL, whichever way the message takes.
+func TestMessageHasTheEndOfItsTTL(t *testing.T) {
+	t.Parallel()
+	n := newNode(t)
+	ann, plain, encrypting := openSecure(t, n.person("ann")), open(t, n.person("plain")), openSecure(t, n.person("encrypting"))
+	carl := open(t, n.person("carl"))
+	group, _, err := carl.CreateGroup(t.Context(), client.GroupDraft{Members: []string{"plain"}})
+	must(t, err)
+	for _, ttl := range []time.Duration{0, time.Hour} {
+		check := func(m *client.Message) {
+			t.Helper()
+			if got := m.Expires.Wall().Sub(m.Time.Wall()).Round(time.Minute); ttl == 0 && m.Expires != 0 || ttl != 0 && got != ttl {
+				t.Errorf("with the TTL %v: %+v", ttl, m)
+			}
+		}
+		for _, to := range []client.Conversation{client.With("plain"), client.InGroup(group.ID)} {
+			_, err = carl.Send(t.Context(), client.Draft{To: to, Payload: []byte("text"), TTL: ttl})
+			must(t, err)
+			check(next[*client.Message](t, plain))
+		}
+
+		_, err = ann.Send(t.Context(), client.Draft{To: client.With("encrypting"), Payload: []byte("text"), TTL: ttl})
+		must(t, err)
+		e, text := encrypting.next()
+		m, isMessage := e.(*client.Message)
+		if !isMessage || m.Protection != client.Encrypted {
+			t.Fatalf("got %s", text)
+		}
+		check(m)
+	}
+}

@@ -27,6 +27,8 @@ type Incoming struct {
 	*Message
 	// Client is the bot's client, for all other calls.
 	Client *Client
+	// Quiet is set if the message has failed so often that a failure of this call is not logged.
+	Quiet bool
 
 	replies atomic.Int64
 	drafts  atomic.Int64 // streamed replies that are not sent yet
@@ -160,7 +162,7 @@ func (r *Reply) SendDraft(ctx context.Context, d Draft) (Sent, error) {
 	if errors.Is(err, core.ErrDuplicate) {
 		sent, err = Sent{ID: d.ID, To: d.To, Duplicate: true}, nil
 	}
-	if sent.Duplicate {
+	if sent.Duplicate && !r.to.Quiet {
 		r.to.Client.log().Warn("a reply is dropped as a duplicate, because an earlier attempt has sent one in its place", "conversation", d.To, "id", r.to.ID)
 	}
 	if r.shown && err == nil && !sent.Duplicate {

@@ -54,7 +54,11 @@ func (s *session) handle(ctx context.Context, m *client.Incoming) error {
 	s.mu.Unlock()
 
 	var event client.Event = m.Message
-	item := append(appendInt([]byte(`{"handle":`), number), `,"message":`...)
+	item := appendInt([]byte(`{"handle":`), number)
+	if m.Quiet {
+		item = append(item, `,"quiet":true`...)
+	}
+	item = append(item, `,"message":`...)
 	s.items.add(append(s.bindings.event.encode(item, reflect.ValueOf(&event).Elem()), '}'), false)
 	select {
 	case err := <-a.outcome:
@@ -107,7 +111,7 @@ func (a api) Reply(ctx context.Context, number int64, d draft) (client.Sent, err
 	if errors.Is(err, client.ErrAlreadyExists) { // an earlier attempt has left it in the queue
 		sent, err = client.Sent{ID: d.ID, To: d.To, Duplicate: true}, nil
 	}
-	if sent.Duplicate {
+	if sent.Duplicate && !handler.message.Quiet {
 		a.call.session.log().Warn("a reply is dropped as a duplicate, because an earlier attempt has sent one in its place", "conversation", d.To, "id", handler.message.ID)
 	}
 	return sent, err

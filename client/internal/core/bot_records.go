@@ -3,6 +3,7 @@ package core
 import (
 	"maps"
 	"slices"
+	"time"
 )
 
 // KeyBot begins the keys of the records that a bot keeps. The machine does not interpret them.
@@ -15,6 +16,9 @@ func (KeepForBot) input() {}
 
 // BotRecords returns the values of a bot's records by key.
 func (m *Machine) BotRecords() map[string][]byte { return maps.Clone(m.inbox.botRecords) }
+
+// TimeToLive returns how long the server lets a message wait, or 0 if no welcome has said that.
+func (m *Machine) TimeToLive() time.Duration { return m.conn.timeToLive }
 
 func (in *inbox) keepForBot(records []Record) {
 	for _, r := range records {

@@ -69,7 +69,8 @@ internal class Bot(private val client: Client, private val handler: MessageHandl
 
         // An expired withTimeout in the handler is a failure too. The end of the run is none.
         val interrupted = !currentCoroutineContext().isActive
-        if (error != null && !interrupted) log(Level.SEVERE, "the handler has thrown an exception", error)
+        val isLogged = !interrupted && "quiet" !in item
+        if (error != null && isLogged) log(Level.SEVERE, "the handler has thrown an exception", error)
         val failure = (error as? RookeryException)?.failure
         val outcome = Fields().with("number", number).with("error", error?.javaClass?.name)
         session.tell("handled", outcome.with("reason", failure?.reason).with("code", failure?.code))

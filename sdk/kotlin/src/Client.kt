@@ -16,7 +16,7 @@ public typealias TokenSource = suspend () -> String?
 /** Gets the progress of a transfer in bytes. If it throws, the transfer is cancelled. */
 public typealias ProgressListener = suspend (done: Long, total: Long) -> Unit
 
-/** Handles one message of a bot, on [Dispatchers.IO]. If it throws, it is called again, for up to a day. */
+/** Handles one message of a bot, on [Dispatchers.IO]. If it throws, it is called again until the message expires. */
 public typealias MessageHandler = suspend (message: IncomingMessage) -> Unit
 
 /** One device of one user. It reconnects and resends until it is closed. Any thread may use it. */
@@ -88,7 +88,7 @@ public class Client private constructor(override val session: Session) : Calls()
 
         /**
          * Runs a bot. It waits for the server, logs in or registers, and calls [handler] for each readable message of another user.
-         * It handles up to 16 conversations at once, each in order. It sets a failing message aside, and tries it again for a day.
+         * It handles up to 16 conversations at once, each in order. It sets a failing message aside, and retries it until it expires.
          *
          * Ctrl-C, SIGTERM and cancellation give running handlers two seconds, and close the client. Unfinished messages come again.
          * It also returns after [close]. [open] describes [issuerToken] and [tokenSource].

@@ -12,12 +12,16 @@ const smallestSize = 4 << 10;
 /** How many changes of a direct chat's timer stay noted. */
 const timersKept = 16;
 const [shortestPause, shortestPauseBehind, longestPause] = [1000, 10_000, 900_000];
+/** A message that still fails when the handler has succeeded for another, this much later, is taken to fail by itself and not by an outage. */
+const trial = 86_400_000;
 
 /** A message with what its attempts so far have left behind. */
 export interface Task {
   message: Message;
   /** The ids of the replies that are sent. The server forgets an id sooner than the attempts end. */
   replies: string[];
+  /** Since the start of the bot. The store does not have this number. */
+  attempts?: number;
 }
 
 interface Saved extends Task {
@@ -30,8 +34,8 @@ export interface Entry extends Saved {
   key: string;
   size: number;
   dueAt: number;
-  /** Since the start of the bot. */
-  failures: number;
+  /** See `trial`. */
+  failsAlone?: boolean;
   /** Set once a later message of the conversation has succeeded. No message waits for the failing message any more. */
   passed?: boolean;
 }
@@ -48,8 +52,9 @@ function isEncryptedDirect({ conversation, protection }: Message): boolean {
   return protection !== undefined && !isGroup(conversation);
 }
 
-function sizeOf(entries: Entry[]): number {
-  return entries.reduce((sum, { size }) => sum + size, 0);
+/** Returns when a message disappears or its sender's ttl ends. */
+export function endOf({ message, timer }: Entry): number {
+  return Math.min(message.expires ?? Infinity, timer ? message.time + timer * 1000 : Infinity);
 }
 
 export class Aside {
@@ -59,8 +64,12 @@ export class Aside {
   readonly #entries = new Map<Conversation, Entry[]>();
   /** The messages that were in the store at the start. The server delivers the unacked ones again. */
   readonly #restored = new Set<string>();
+  /** The room that each sender fills. */
+  readonly #sizes = new Map<string, number>();
   #size = 0;
   #count = 0;
+  /** The handler's last success. */
+  succeededAt = 0;
 
   constructor(store: Store, log: Log) {
     this.#store = store;
@@ -71,7 +80,7 @@ export class Aside {
   async load(): Promise<void> {
     for (const [key, value] of await this.#store.list(keys.aside)) {
       const saved = decodeRow(value) as Saved;
-      this.#insert({ ...saved, key, size: Math.max(value.length, smallestSize), dueAt: 0, failures: 0 });
+      this.#insert({ ...saved, key, size: Math.max(value.length, smallestSize), dueAt: 0 });
       this.#restored.add(identityOf(saved.message));
       this.#count = Number(key.slice(keys.aside.length));
     }
@@ -94,14 +103,13 @@ export class Aside {
     return this.#of(conversation).find(({ passed }) => !passed);
   }
 
-  /** Returns false if there is no room. A conversation that fills a tenth of the room loses its oldest message instead, so that one user cannot stop the bot. */
-  async add(task: Task, pause: number): Promise<boolean> {
+  /** Returns false if there is no room. */
+  async add({ attempts, ...task }: Task, pause: number): Promise<boolean> {
     while (this.#size >= capacity) {
-      const largest = [...this.#entries.values()].reduce((a, b) => (sizeOf(b) > sizeOf(a) ? b : a));
-      const [oldest] = largest;
-      if (!oldest || sizeOf(largest) < capacity / 10) return false;
-      this.#log.error(`${nameOf(oldest.message)} is dropped, because too many messages of its conversation are set aside`);
-      await this.remove([oldest]);
+      const spare = this.#spare();
+      if (!spare) return false;
+      this.#log.error(`${nameOf(spare.message)} is dropped, because too many messages are set aside`);
+      await this.remove([spare]);
     }
 
     const timer = (await this.notedTimer(task.message)) ?? (isEncryptedDirect(task.message) ? 0 : undefined);
@@ -109,7 +117,7 @@ export class Aside {
     const saved = { ...task, since: Date.now(), timer };
     const value = encodeRow(saved);
     await this.#store.write({ [key]: value }, true);
-    this.#insert({ ...saved, key, size: Math.max(value.length, smallestSize), dueAt: Date.now() + pause, failures: 0 });
+    this.#insert({ ...saved, key, size: Math.max(value.length, smallestSize), dueAt: Date.now() + pause, attempts });
     return true;
   }
 
@@ -140,9 +148,11 @@ export class Aside {
     await this.remove(this.#of(conversation).filter(({ message }) => (message.content.type === "edit" ? message.replyTo : message.id) === replyTo && mayDelete(message)));
   }
 
-  /** Removes the messages that have disappeared by this time of the server. */
+  /** Removes the messages that have disappeared by this time of the server, or whose ttl has ended. */
   expire(now: number): Promise<void> {
-    return this.remove([...this.#entries.values()].flat().filter(({ message, timer }) => timer && message.time + timer * 1000 <= now));
+    const expired = [...this.#entries.values()].flat().filter((entry) => endOf(entry) <= now);
+    for (const { message } of expired) this.#log.warn(`${nameOf(message)} is dropped, because its ttl or timer has ended`);
+    return this.remove(expired);
   }
 
   /** Returns the next entry that is due. The conversations take turns. */
@@ -162,7 +172,7 @@ export class Aside {
   postpone(entry: Entry): void {
     const shortest = entry === this.headOf(entry.message.conversation) ? shortestPause : shortestPauseBehind;
     entry.dueAt = Date.now() + Math.min(Math.max((Date.now() - entry.since) / 2, shortest), longestPause);
-    entry.failures++;
+    entry.failsAlone ||= this.succeededAt - entry.since >= trial;
   }
 
   /** An outage may have ended, so the conversation's waiting messages are due. */
@@ -177,7 +187,9 @@ export class Aside {
     for (const entry of entries) {
       const { conversation } = entry.message;
       const others = this.#of(conversation);
-      if (others.includes(entry)) this.#size -= sizeOf(others.splice(others.indexOf(entry), 1));
+      if (!others.includes(entry)) continue;
+      others.splice(others.indexOf(entry), 1);
+      this.#resize(entry, -entry.size);
       if (others.length === 0) this.#entries.delete(conversation);
     }
     if (entries.length > 0) await this.#store.write(Object.fromEntries(entries.map(({ key }) => [key, undefined])), true);
@@ -191,6 +203,24 @@ export class Aside {
     const entries = this.#of(entry.message.conversation);
     entries.push(entry);
     this.#entries.set(entry.message.conversation, entries);
-    this.#size += entry.size;
+    this.#resize(entry, entry.size);
+  }
+
+  #resize({ message: { from } }: Entry, by: number): void {
+    const size = (this.#sizes.get(from.user) ?? 0) + by;
+    this.#size += by;
+    if (size > 0) this.#sizes.set(from.user, size);
+    else this.#sizes.delete(from.user);
+  }
+
+  /**
+   * Returns the entry that makes way for a new one. That is the oldest of the largest sender if that sender fills a tenth of the room, so that
+   * one user cannot stop the bot. Otherwise it is the oldest that fails alone, so that such messages do not stop the bot as they add up.
+   */
+  #spare(): Entry | undefined {
+    const largest = Math.max(...this.#sizes.values());
+    const isSpare = ({ message, failsAlone }: Entry): unknown => (largest >= capacity / 10 ? this.#sizes.get(message.from.user) === largest : failsAlone);
+    const spares = [...this.#entries.values()].flatMap((entries) => entries.find(isSpare) ?? []);
+    return spares.reduce<Entry | undefined>((oldest, entry) => (oldest && oldest.key < entry.key ? oldest : entry), undefined);
   }
 }

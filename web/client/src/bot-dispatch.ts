@@ -1,6 +1,6 @@
 // Calls a bot's handler: different conversations run at once, and each conversation's messages run in order.
 
-import { nameOf, type Aside, type Entry, type Task } from "./bot-aside.js";
+import { endOf, nameOf, type Aside, type Entry, type Task } from "./bot-aside.js";
 import { encryptedProblem, hasCode } from "./errors.js";
 import { isGroup } from "./ids.js";
 import type { Handler } from "./inbox.js";
@@ -18,9 +18,11 @@ const eventsAhead = 256;
 const pauses = [250, 500];
 const patience = 5000;
 const tick = 1000;
-/** A message is dropped after this time, which is that of a webhook. A bot that has just started first makes some attempts. */
-const lifetime = 86_400_000;
-const fewestRetries = 3;
+/** For a server whose welcome has none. */
+const defaultTimeToLive = 30 * 86_400_000;
+const fewestAttempts = 3;
+/** Of a message's later failures, only the 16th, the 32nd and so on are logged. */
+const failuresLogged = 8;
 /** Unacked messages must not fill the inbox, which would then take no others. */
 const mostUnackedBytes = 8 << 20;
 const slowHandler = 60_000;
@@ -55,6 +57,8 @@ export class Bot implements Handler {
   readonly #stalled = new Set<Conversation>();
   readonly #finished = new WeakSet<StoredEvent>();
   readonly #setAside = new WeakSet<StoredEvent>();
+  /** The tasks that wait for room. */
+  readonly #tasks = new WeakMap<StoredEvent, Task>();
   /** Each has its own signal, because Node warns of more than ten listeners on one. */
   readonly #pauses = new Set<AbortController>();
   #finishing: Promise<void> | undefined;
@@ -173,15 +177,16 @@ export class Bot implements Handler {
     }
     await this.#aside.apply(message);
 
-    const task: Task = { message, replies: [] };
+    const task = this.#tasks.get(event) ?? { message, replies: [] };
     const mustWait = this.#retrying.has(conversation) || this.#aside.headOf(conversation) !== undefined;
     if (message.from.user === this.#client.user || (!mustWait && (await this.#tryAtOnce(task)))) return void this.#finished.add(event);
     if (this.#stop.signal.aborted) return;
 
     if (await this.#aside.add(task, mustWait ? 0 : tick)) {
       this.#setAside.add(event);
-      if (!mustWait) this.#log.error(`${nameOf(message)} is set aside, and is tried again for a day`);
+      if (!mustWait) this.#log.error(`${nameOf(message)} is set aside, and is tried again until it expires`);
     } else {
+      this.#tasks.set(event, task);
       this.#stalled.add(conversation);
       this.#log.error("the bot has no room to set aside more messages, so they wait on the server");
     }
@@ -220,7 +225,7 @@ export class Bot implements Handler {
     const [timer, replies] = [entry.timer, [...entry.replies]];
     // The answer to the bot's own change of the timer can arrive after a later message.
     entry.timer = (await this.#aside.notedTimer(message)) ?? timer ?? (await this.#timerOf(message));
-    if (entry.timer) await this.#expire();
+    if (endOf(entry) < Infinity) await this.#expire();
     if (this.#stop.signal.aborted || !this.#aside.has(message)) return true;
 
     const isHandled = await this.#attempt(entry, replies);
@@ -228,13 +233,19 @@ export class Bot implements Handler {
     if (isHandled) return this.#aside.succeeded(entry).then(() => true);
 
     this.#aside.postpone(entry);
-    if (Date.now() - entry.since >= lifetime && entry.failures >= fewestRetries && !(await this.#isAway(message.conversation))) {
-      this.#log.error(`${nameOf(message)} is dropped, because its handler has failed for a day`);
+    if (this.#isTooOld(entry) && !(await this.#isAway(message.conversation))) {
+      this.#log.error(`${nameOf(message)} is dropped, because its handler has failed for the server's time-to-live`);
       await this.#aside.remove([entry]);
     } else if (entry.replies.length > replies.length || (entry.timer ?? 0) !== (timer ?? 0)) {
       await this.#aside.save(entry);
     }
     return false;
+  }
+
+  /** Reports whether a message has waited for as long as the server lets one wait. A bot that has just started first makes some attempts. */
+  #isTooOld({ since, attempts = 0 }: Entry): boolean {
+    const { status, timeToLiveMs = defaultTimeToLive } = this.#client.state;
+    return status === "online" && attempts >= fewestAttempts && Date.now() - since >= timeToLiveMs;
   }
 
   #expire(): Promise<void> {
@@ -266,7 +277,10 @@ export class Bot implements Handler {
   }
 
   /** Calls the handler once, and logs a failure. It also waits for the replies that the handler has not awaited, so that none is lost behind the ack. */
-  async #attempt({ message, replies: sentIds }: Task, leftOut: string[]): Promise<boolean> {
+  async #attempt(task: Task, leftOut: string[]): Promise<boolean> {
+    const { message, replies: sentIds } = task;
+    task.attempts = (task.attempts ?? 0) + 1;
+    const isQuiet = task.attempts > failuresLogged && !Number.isInteger(Math.log2(task.attempts));
     const name = nameOf(message);
     const replies: Promise<Message>[] = [];
     const slow = setTimeout(() => this.#log.warn(`the handler of ${name} has run for a minute, and holds up later messages`), slowHandler);
@@ -274,6 +288,7 @@ export class Bot implements Handler {
     let isHandled = true;
     try {
       await this.#handler(withReply(this.#client, message, replies, leftOut));
+      this.#aside.succeededAt = Date.now();
     } catch (e) {
       isHandled = await isFinal(e, replies);
       if (isHandled) this.#log.error(`${name} is dropped, because the chat is encrypted and the bot cannot encrypt its reply; turn on encryption, or allow plaintext`);
@@ -281,7 +296,7 @@ export class Bot implements Handler {
         this.#log.warn(`${name} is dropped, because the group is closed or deleted, or the bot is no longer a member`);
         clearTimeout(slow);
         return true;
-      } else if (!this.#stop.signal.aborted) this.#log.thrown(`the handler has failed for ${name}`, e);
+      } else if (!isQuiet && !this.#stop.signal.aborted) this.#log.thrown(`the handler has failed for ${name}`, e);
     }
 
     for (const reply of await Promise.allSettled(replies)) {
@@ -289,7 +304,7 @@ export class Bot implements Handler {
         if (hasCode(reply.reason, "closed") || this.#client.state.status === "closed") isHandled = false;
         if (isHandled) this.#log.thrown(`a reply to ${name} has failed`, reply.reason);
       } else if (sentIds.includes(reply.value.id)) {
-        this.#log.warn(`a reply to ${name} is dropped as a duplicate, because an earlier attempt has sent one in its place`);
+        if (!isQuiet) this.#log.warn(`a reply to ${name} is dropped as a duplicate, because an earlier attempt has sent one in its place`);
       } else {
         sentIds.push(reply.value.id);
       }

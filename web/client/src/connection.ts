@@ -1,4 +1,6 @@
 import { ServerClock } from "./clock.js";
+import { present } from "./content.js";
+import { millisOf } from "./convert.js";
 import { hasCode, problem, problemOf, type Problem } from "./errors.js";
 import type { GoAway, ServerFrame } from "./gen/rookery/client/v1/client_pb.js";
 import { accountDeleted, loggedOut, type Login } from "./login.js";
@@ -160,7 +162,8 @@ export class Connection {
       this.clock.connected(body.value.time ? Number(body.value.time >> 16n) - Date.now() : 0);
       if (this.clock.ahead) this.#planRenewal();
       this.#login.http.current = this.#base;
-      this.#listener.changed({ status: "online", synced: false, ...(body.value.history && { history: true }), ...(body.value.cannot.length > 0 && { cannot: body.value.cannot as Rule[] }) });
+      const { history, cannot, timeToLive } = body.value;
+      this.#listener.changed({ status: "online", synced: false, ...(history && { history }), ...present({ cannot: cannot as Rule[], timeToLiveMs: millisOf(timeToLive) }) });
     } else if (body.case === "goAway") {
       this.#goAway = body.value;
       this.#retry.set(leaveTimeout, () => socket.drop(body.value.reason));

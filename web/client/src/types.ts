@@ -98,6 +98,8 @@ export interface Message extends Stamp {
   mentions?: string[];
   /** In a deletion: who removed the message, or `*` for the backend. An `encrypted` one has it if its sender is an admin, and then applies to any author's message. */
   removedBy?: string;
+  /** The end of the `ttlSeconds` that the sender has chosen, in the form of `time`. A message from the history has none. */
+  expires?: number;
   /** Set if this message came as `unreadable` before. */
   replaces?: true;
   /** In a history file: the users who cannot read this message of the user's own. */
@@ -335,6 +337,8 @@ export interface ConnectionState {
   synced: boolean;
   /** Set while `online`, if the server keeps delivered messages. */
   history?: boolean;
+  /** While online: how long the server lets a message wait. */
+  timeToLiveMs?: number;
   /** While online: what the server refuses its users, if anything. */
   cannot?: Rule[];
   /** When the next attempt starts, while `offline`. */

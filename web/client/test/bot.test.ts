@@ -298,21 +298,59 @@ test("a logout acks nothing, unless it fails", async (t) => {
   await client.close();
 });
 
-for (const status of [200, 503]) {
-  test(`a message ${status === 200 ? "is dropped after a day" : "outlasts a partition of more than a day"}`, async (t) => {
+const day = 86_400_000;
+
+test("a message outlasts an outage of over a day, and few of its failures are logged", async (t) => {
+  const handled: unknown[] = [];
+  let isDown = true;
+  const { client, pass, log, ended } = await startBot(t, ({ text }) => (isDown ? assert.fail("the database is down") : handled.push(text)));
+  t.mock.method(globalThis, "fetch", async () => Response.json({ timers: [] }));
+  await socket().say(deliver(1, "kept"));
+  await idle(pass, 10);
+  for (const minutes of [25 * 60, 16]) {
+    for (let left = minutes * 3; left > 0; left--) await pass(20_000).then(() => socket().say({ pong: {} }));
+    isDown = false;
+  }
+  assert.deepEqual(handled, ["kept"]);
+  assert.ok(log.length <= 12, `the log has ${log.length} lines`);
+  await Promise.all([client.close(), ended]);
+});
+
+for (const [name, age, timeToLive, status, left] of [
+  ["waits for 30 days by default", 29 * day, undefined, 200, ["old"]],
+  ["is dropped after 30 days by default", 31 * day, undefined, 200, []],
+  ["waits for a longer time-to-live", 31 * day, "7776000s", 200, ["old"]],
+  ["is dropped after a shorter time-to-live", day / 12, "3600s", 200, []],
+  ["outlasts any partition", 31 * day, undefined, 503, ["old"]],
+] as const) {
+  test(`a message that is set aside ${name}`, async (t) => {
     const store = memoryStore();
-    const { client, pass, log, ended } = await startBot(t, () => assert.fail("always"), store);
+    const { open, pass, log } = setUp(t);
+    const client = await open(store);
+    await store.write({ "chats/bot/aside/0000000000000001": JSON.stringify({ message: stored("old", { type: "text", text: "text" }), replies: [], since: Date.now() - age, timer: 0 }) }, true);
     t.mock.method(globalThis, "fetch", async (url: string) => Response.json({}, { status: url.includes("users/bob") ? status : 200 }));
-    await socket().say(deliver(1, "hello"));
-    await idle(pass, 10);
-    for (const [hours, count] of [[23, 1], [2, status === 200 ? 0 : 1]]) {
-      for (let left = hours * 180; left > 0; left--) await pass(20_000).then(() => socket().say({ pong: {} }));
-      assert.equal((await setAside(store)).length, count);
-    }
-    assert.equal(/failed for a day/.test(log.join()), status === 200);
+    let attempts = 0;
+    const ended = client.run(() => assert.fail(`attempt ${++attempts}`));
+    await socket().welcome({ ...(timeToLive && { timeToLive }) });
+    await reach("the first attempt", () => (void pass(1), attempts > 0));
+    for (let steps = 180; steps > 0; steps--) await pass(20_000).then(() => socket().say({ pong: {} }));
+    assert.deepEqual([await setAside(store), /is dropped/.test(log.join()), attempts >= 3], [left, left.length === 0, true]);
     await Promise.all([client.close(), ended]);
   });
 }
+
+// The apps give each message its chat's timer as its ttl.
+test("a message leaves the store at the end of its ttl, also if the bot never got its timer", async (t) => {
+  const store = memoryStore();
+  const { client, pass, ended } = await startBot(t, () => assert.fail("always"), store);
+  t.mock.method(globalThis, "fetch", async () => Response.json({ timers: [] }));
+  await socket().say({ deliver: { ...(deliver(1, "text", "fleeting").deliver as JsonObject), expires: String(BigInt(Date.now() + 30_000) << 16n) } });
+  for (const left of [["fleeting"], []]) {
+    await idle(pass, 20);
+    assert.deepEqual(await setAside(store), left);
+  }
+  await Promise.all([client.close(), ended]);
+});
 
 // A bot wrote the fixture against the scripted server. It had replied once to the message, and had not acked it.
 test("a bot handles a message of its store once, although the server delivers it again", async (t) => {
@@ -362,13 +400,32 @@ test("in an encrypted chat, only the author's encrypted timers and deletions app
   assert.deepEqual(await setAside(store), []);
 });
 
-test("a full store costs a message only to a conversation that fills much of it", async () => {
+/** The room is full of messages from so many users, in 64 groups. */
+async function fullAside(users: number): Promise<{ aside: Aside; add: (user: string, conversation?: string) => Promise<boolean> }> {
+  const aside = new Aside({ list: async () => [], write: async () => undefined }, new Log(false));
+  const add = (user: string, conversation = user): Promise<boolean> => aside.add({ message: { ...stored(newId(), { type: "text", text: "text" }, undefined, user), conversation }, replies: [] }, 0);
+  for (let i = 0; i < 16_384; i++) assert.ok(await add(`user${i % users}`, `g_${i % 64}`));
+  return { aside, add };
+}
+
+test("a user who fills much of the room loses a message, and cannot stop the bot by writing in many groups", async () => {
   for (const [users, hasRoom] of [[2, true], [16, false]] as const) {
-    const aside = new Aside({ list: async () => [], write: async () => undefined }, new Log(false));
-    const add = (user: string): Promise<boolean> => aside.add({ message: stored(newId(), { type: "text", text: "text" }, undefined, user), replies: [] }, 0);
-    for (let i = 0; i < 16_384; i++) assert.ok(await add(`user${i % users}`));
+    const { aside, add } = await fullAside(users);
     assert.deepEqual([await add("bob"), aside.size], [hasRoom, 64 << 20]);
   }
+});
+
+test("a full store drops a message that fails while others succeed, but none for an outage", async () => {
+  const { aside, add } = await fullAside(16);
+  const entry = aside.headOf("g_5");
+  assert.ok(entry);
+  aside.succeededAt = entry.since;
+  aside.postpone(entry);
+  assert.equal(await add("bob"), false, "in an outage");
+  aside.succeededAt = entry.since + day;
+  assert.equal(await add("bob"), false, "at the end of an outage");
+  aside.postpone(entry);
+  assert.deepEqual([await add("bob"), aside.has(entry.message)], [true, false]);
 });
 
 test("a reply to a peer who stays unavailable is left in the queue", async (t) => {

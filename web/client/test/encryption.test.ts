@@ -16,7 +16,7 @@ let node: TestNode;
 let users = 0;
 const folder = await mkdtemp(join(tmpdir(), "rookery-keys-"));
 
-before(async () => (node = await startNode({ args: ["--shards", "2", "--rate-login", "1000/1000"] })));
+before(async () => (node = await startNode({ args: ["--shards", "2", "--rate-login", "1000/1000", "--time-to-live", "1000h"] })));
 after(() => Promise.all([node.stop(), rm(folder, { recursive: true, force: true })]));
 
 type Device = Client & {
@@ -420,6 +420,15 @@ test("an encrypting bot answers what it has set aside, unless that was deleted",
   await alice.send(bot.user, "later");
   assert.deepEqual(await shown(alice, 2), ["encrypted kept", "encrypted later"]);
   await Promise.all([bot.close(), ended]);
+});
+
+test("a client learns how long the server and the sender let a message wait", async (t) => {
+  const [alice, bob] = [await signUp(t), await signUp(t)];
+  await alice.send(bob.user, "lasting");
+  await alice.send(bob.user, "fleeting", { ttlSeconds: 3600 });
+  assert.deepEqual(await shown(bob, 2), ["encrypted lasting", "encrypted fleeting"]);
+  assert.deepEqual(bob.messages.map(({ time, expires }) => expires && Math.round((expires - time) / 60_000)), [undefined, 60]);
+  assert.equal(bob.state.timeToLiveMs, 1000 * 3_600_000);
 });
 
 test("a message waits for the keys of a quarantined user, and holds up no other", async (t) => {

@@ -45,8 +45,8 @@ export class FakeSocket {
     await turn();
   }
 
-  welcome(): Promise<void> {
-    return this.say({ welcome: { heartbeat: "30s", limits: { payload: 65_536, inFlight: 256, inFlightPerConversation: 64, watched: 256 } } });
+  welcome(more: JsonObject = {}): Promise<void> {
+    return this.say({ welcome: { heartbeat: "30s", limits: { payload: 65_536, inFlight: 256, inFlightPerConversation: 64, watched: 256 }, ...more } });
   }
 }
 

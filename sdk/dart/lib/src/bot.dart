@@ -170,7 +170,9 @@ final class Bot {
     } catch (error, trace) {
       failure = '${error.runtimeType}';
       if (error is RookeryException) refusal = error;
-      if (!_ended) log(LogLevel.error, 'the handler has thrown', error, trace);
+      if (!_ended && !item.isQuiet) {
+        log(LogLevel.error, 'the handler has thrown', error, trace);
+      }
     } finally {
       _runningHandlers--;
       _session.tell('handled', {

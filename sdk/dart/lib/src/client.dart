@@ -72,7 +72,7 @@ interface class RookeryClient extends RookeryCalls {
   /// [handler] for each readable message of another user.
   ///
   /// It handles up to 16 conversations at once, each in order. It sets a
-  /// failing message aside, and tries it again for a day.
+  /// failing message aside, and tries it again until it expires.
   ///
   /// After Ctrl-C, SIGTERM or [cancellation], it gives running handlers two
   /// seconds, closes the client and returns. Unfinished messages come again.

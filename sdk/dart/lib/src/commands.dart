@@ -72,9 +72,10 @@ final class TokenWanted extends Item {
 }
 
 final class HandlerWanted extends Item {
-  HandlerWanted(this.number, this.message);
+  HandlerWanted(this.number, this.message, {required this.isQuiet});
   final int number;
   final Json message;
+  final bool isQuiet;
 }
 
 final class Logged extends Item {

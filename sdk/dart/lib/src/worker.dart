@@ -99,6 +99,7 @@ final class Worker {
     {'handle': final int number} => HandlerWanted(
       number,
       asObject(item['message']),
+      isQuiet: item['quiet'] == true,
     ),
     {'log': final Json line} => Logged(
       LogLevel.values.asNameMap()[line['level']] ?? LogLevel.info,

@@ -104,7 +104,7 @@ class AsyncClient(AsyncCalls):
         """Runs a bot: logs in or registers, and calls the handler for other users' messages.
 
         Up to 16 conversations are handled at once, each in order and in another task. A handler
-        that raises is logged and called again, for up to a day. Ctrl-C, SIGTERM and `close`
+        that raises is called again until its message expires. Ctrl-C, SIGTERM and `close`
         make it return; any other end raises. The client is then closed.
         """
 
