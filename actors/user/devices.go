@@ -166,10 +166,10 @@ func (ds *devices) heldByAny(it *item) bool {
 func (ds *devices) unlinkOthers(keep uint32) []actor.Attachment {
 	ds.u.acks.applyHeld()
 	wasOnline := ds.online()
+	ds.forgetEvicted()
 	for _, n := range ds.others(keep) {
 		ds.unlink(ds.get(n), closeUnlinked)
 	}
-	ds.forgetEvicted()
 	presenceOf(ds.u).noteOffline(wasOnline)
 	ds.u.schedule()
 	return slices.DeleteFunc(slices.Clone(ds.u.sessions.ending), func(a actor.Attachment) bool { return a.Device == keep })
@@ -213,6 +213,9 @@ func (ds *devices) dropUnwanted(peers []string) {
 func (ds *devices) end(d *device, code uint32, why string) {
 	for _, a := range [...]actor.Attachment{d.att, d.next} {
 		ds.u.sessions.kick(a, code, why)
+	}
+	if code == closeUnlinked {
+		ds.rememberUnlinked(d)
 	}
 	ds.u.polls.wake(func(p actor.Attachment) bool { return p.Device == d.number() })
 	for _, kind := range []mailbox.Kind{mailbox.Device, mailbox.Cursor, mailbox.Seen} {

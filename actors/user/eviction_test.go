@@ -7,8 +7,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/user/keys"
 	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -174,14 +176,123 @@ func TestEvictedDeviceOutlastsAYearOfLogins(t *testing.T) {
 	h.expectRefusal(askingWhy(1), fault.ReasonDeviceLost)
 }
 
-func TestEvictedDevicesAreBounded(t *testing.T) {
+// showingToken is askingWhy with a token of the device, whose key is not retired.
+func showingToken(device uint32) *nodepb.CheckRefresh {
+	m := askingWhy(device)
+	m.HadToken = true
+	return m
+}
+
+func (h *home) unlinkDevice(by uint32, m *nodepb.UnlinkDevice) {
+	h.t.Helper()
+	if f := h.call(by, &nodepb.Ask{Body: &nodepb.Ask_UnlinkDevice{UnlinkDevice: m}}).GetFault(); f != nil {
+		h.t.Fatal(f)
+	}
+}
+
+// A device keeps its chats although the account has forgotten its refresh token, and an unlinked one between evicted ones does not.
+func TestEvictedDeviceOutlastsItsMark(t *testing.T) {
 	h := newEmptyHome(t)
 	h.unchecked = true
+	for range 3 {
+		h.logIn(false)
+	}
+	h.unlinkDevice(3, &nodepb.UnlinkDevice{Device: 2})
 	for range limits.Devices + limits.EvictedDevices + 1 {
 		h.logIn(false)
 	}
-	h.expectRefusal(askingWhy(1), fault.ReasonDeviceUnlinked)
-	h.expectRefusal(askingWhy(2), fault.ReasonDeviceLost)
+	h.run("restart")
+	h.expectRefusal(showingToken(1), fault.ReasonDeviceLost)
+	h.expectRefusal(showingToken(2), fault.ReasonDeviceUnlinked)
+	h.expectRefusal(showingToken(3), fault.ReasonDeviceLost)
+	h.expectRefusal(askingWhy(1), fault.ReasonDeviceUnlinked) // or a stranger could find out that the account exists
+
+	h.unlinkDevice(h.state("bob").account.GetLastDevice(), &nodepb.UnlinkDevice{Evicted: true})
+	h.expectRefusal(showingToken(1), fault.ReasonDeviceUnlinked)
+}
+
+func TestFormerDevicesAreBounded(t *testing.T) {
+	h := newEmptyHome(t)
+	h.unchecked = true
+	for range limits.Devices + limits.EvictedRanges + 2 {
+		h.logIn(false)
+		h.logIn(false)
+		last := h.state("bob").account.GetLastDevice()
+		h.unlinkDevice(last-1, &nodepb.UnlinkDevice{Device: last})
+	}
+	account := h.state("bob").account
+	got := []int{len(account.GetEvictedDevices()), len(account.GetEvictedNumbers()), len(account.GetUnlinkedDevices())}
+	if want := []int{limits.EvictedDevices, limits.EvictedRanges, limits.UnlinkedDevices}; !slices.Equal(got, want) {
+		t.Errorf("the lists have %v items, want %v", got, want)
+	}
+}
+
+// After a restore, any device without a valid token may be one that the backup lacks. An unlinked one must not pass for that.
+func TestUnlinkedDeviceIsKnownWithoutItsToken(t *testing.T) {
+	for name, end := range map[string]func(h *home){
+		"unlinked":                func(h *home) { h.unlinkDevice(2, &nodepb.UnlinkDevice{Device: 1}) },
+		"evicted, then erased":    func(h *home) { h.clock(overAMonth); h.unlinkDevice(2, &nodepb.UnlinkDevice{Evicted: true}) },
+		"of a deleted account":    func(h *home) { h.run("delete bob/2") },
+		"evicted, then deleted":   func(h *home) { h.clock(overAMonth); h.run("delete bob/2") },
+		"of the name's last user": func(h *home) { h.run("delete bob/2", "register bob") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := newEmptyHome(t)
+			h.logIn(true)
+			h.logIn(true)
+			end(h)
+			h.era = actor.FirstEra
+			h.run("restart")
+			h.expectRefusal(askingWhy(1), fault.ReasonDeviceUnlinked)
+			h.expectRefusal(askingWhy(3), fault.ReasonDeviceLost)
+		})
+	}
+}
+
+// A snapshot has undone a device, whose number went to another. The logout of the second must not erase the chats of the first.
+func TestUndoneDeviceOutlastsTheNextOfItsNumber(t *testing.T) {
+	h := newEmptyHome(t)
+	h.logIn(true)
+	h.logIn(true)
+	undone := &nodepb.CheckRefresh{Device: 2, Hash: refreshHashOf(77), ReportLost: true, HadToken: true}
+	h.expectRefusal(undone, fault.ReasonDeviceLost)
+	h.unlinkDevice(1, &nodepb.UnlinkDevice{Device: 2})
+	h.expectRefusal(undone, fault.ReasonDeviceLost)
+	h.expectRefusal(showingToken(2), fault.ReasonDeviceUnlinked)
+
+	h.run("delete bob/1", "register bob")
+	h.expectRefusal(undone, fault.ReasonDeviceUnlinked)
+}
+
+// Release 0.8 would not keep the new lists up to date.
+func TestFormerDevicesNeedTheirLevel(t *testing.T) {
+	h := newEmptyHome(t)
+	h.level = feature.EndedDevices - 1
+	for range limits.Devices + 1 {
+		h.logIn(false)
+	}
+	h.expectRefusal(askingWhy(1), fault.ReasonDeviceLost)
+	if got := h.state("bob").account.GetEvictedNumbers(); len(got) > 0 {
+		t.Errorf("the evicted numbers are %v", got)
+	}
+	h.run("delete bob/3")
+	if got := h.state("bob").account.GetUnlinkedDevices(); len(got) > 0 {
+		t.Errorf("the unlinked devices are %v", got)
+	}
+}
+
+// These bytes are a fixture of level 13. Never write them again.
+func TestStoredFormerDevices(t *testing.T) {
+	const stored = "\xca\x11\x04\x08\x01\x10\x03" + "\xd2\x11\x0b\x08\x04\x11\x08\x07\x06\x05\x04\x03\x02\x01"
+	h := newEmptyHome(t)
+	h.era, h.unchecked = actor.FirstEra, true
+	account := h.state("bob").account
+	account.LastDevice = 4
+	if err := account.UnmarshalVT([]byte(stored)); err != nil {
+		t.Fatal(err)
+	}
+	h.expectRefusal(showingToken(3), fault.ReasonDeviceLost)
+	h.expectRefusal(&nodepb.CheckRefresh{Device: 4, Hash: []byte{1, 2, 3, 4, 5, 6, 7, 8}, ReportLost: true}, fault.ReasonDeviceUnlinked)
 }
 
 // The login of a new phone must not make the lost one look as if it had just been used.

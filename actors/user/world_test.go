@@ -39,6 +39,7 @@ type world struct {
 	now        uint64 // Unix milliseconds
 	outboxFull bool
 	level      feature.Level
+	era        actor.Era
 	history    actor.Retention
 	unchecked  bool // skip the comparison with a reload, which is linear
 	touched    map[string]bool
@@ -251,7 +252,7 @@ func (w *world) step1(user string, s *State, in actor.Input) {
 	// There is no Prepare, because no step may depend on it.
 	rows := w.appliedRowsOf(user)
 	w.counter++
-	ctx := actor.Context{Now: w.now, Started: w.started, Expiry: w.now, History: w.history, Session: w.counter, Level: w.level, OutboxFull: w.outboxFull, Rows: rows}
+	ctx := actor.Context{Now: w.now, Started: w.started, Expiry: w.now, History: w.history, Session: w.counter, Level: w.level, Era: w.era, OutboxFull: w.outboxFull, Rows: rows}
 	unloaded := stepUnloaded(ctx, s, in)
 	out := s.Step(ctx, in)
 	if out.Err != nil {

@@ -34,7 +34,7 @@ var migrations = [feature.Newest + 1]migration{
 	feature.Level12: onlyAdds, // read receipts that are turned off
 
 	// Release 0.9.
-	feature.Level13: recordInheritance, // keepOrder, erasures of events, Reprieves, ReceiptsPeriods, RemovalBacklogs, AddMembers, ListedPeers and ClosedGroups; the records lose the former default of history-quota
+	feature.Level13: recordInheritance, // keepOrder, erasures of events, and the features that package feature names; the records lose the former default of history-quota
 }
 
 // onlyAdds is the migration of a level at which every earlier row keeps its meaning.

@@ -28,9 +28,12 @@ const (
 	UndeliveredRanges = 64        // ranges one receipt names; past it the closest two merge
 )
 
-// EvictedDevices is how many of the devices that the server has unlinked by itself an account remembers.
-// A forgotten device erases its chats, so the number covers years of daily logins. Each costs 8 bytes.
-const EvictedDevices = 1000
+// What an account remembers of its former devices. Each item costs about 10 bytes, and the oldest goes first.
+const (
+	EvictedDevices  = 1000 // refresh tokens of evicted devices
+	EvictedRanges   = 1000 // ranges of their numbers; a device that is in neither list erases its chats
+	UnlinkedDevices = 100  // refresh tokens of unlinked devices; they matter only after a restore or a snapshot
+)
 
 // Accounts.
 const (

@@ -71,7 +71,7 @@ func (x Profile_Privacy) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Profile_Privacy.Descriptor instead.
 func (Profile_Privacy) EnumDescriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{27, 0}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{28, 0}
 }
 
 type GroupSettings_Who int32
@@ -117,7 +117,7 @@ func (x GroupSettings_Who) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use GroupSettings_Who.Descriptor instead.
 func (GroupSettings_Who) EnumDescriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{32, 0}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{33, 0}
 }
 
 type GroupMember_Role int32
@@ -166,7 +166,7 @@ func (x GroupMember_Role) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use GroupMember_Role.Descriptor instead.
 func (GroupMember_Role) EnumDescriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{33, 0}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{34, 0}
 }
 
 type GroupEvent_Change int32
@@ -227,7 +227,7 @@ func (x GroupEvent_Change) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use GroupEvent_Change.Descriptor instead.
 func (GroupEvent_Change) EnumDescriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{34, 0}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{35, 0}
 }
 
 // Batch is the data of one Raft entry of a shard. It is never decoded: what is
@@ -2872,6 +2872,10 @@ type AccountRow struct {
 	// The devices that the server has unlinked by its own choice, oldest
 	// first. Each is the first 8 bytes of its refresh_hash.
 	EvictedDevices []uint64 `protobuf:"fixed64,280,rep,packed,name=evicted_devices,json=evictedDevices,proto3" json:"evicted_devices,omitempty"`
+	// The numbers of the devices that the server has evicted at feature level 13 or later.
+	EvictedNumbers []*Range `protobuf:"bytes,281,rep,name=evicted_numbers,json=evictedNumbers,proto3" json:"evicted_numbers,omitempty"`
+	// The last devices that must erase their chats, oldest first. They stay after a deletion.
+	UnlinkedDevices []*UnlinkedDevice `protobuf:"bytes,282,rep,name=unlinked_devices,json=unlinkedDevices,proto3" json:"unlinked_devices,omitempty"`
 	// many_groups counts a bot's MembershipRows while they exceed a user's limit, and is otherwise 0.
 	ManyGroups    uint32 `protobuf:"varint,300,opt,name=many_groups,json=manyGroups,proto3" json:"many_groups,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -3090,9 +3094,75 @@ func (x *AccountRow) GetEvictedDevices() []uint64 {
 	return nil
 }
 
+func (x *AccountRow) GetEvictedNumbers() []*Range {
+	if x != nil {
+		return x.EvictedNumbers
+	}
+	return nil
+}
+
+func (x *AccountRow) GetUnlinkedDevices() []*UnlinkedDevice {
+	if x != nil {
+		return x.UnlinkedDevices
+	}
+	return nil
+}
+
 func (x *AccountRow) GetManyGroups() uint32 {
 	if x != nil {
 		return x.ManyGroups
+	}
+	return 0
+}
+
+type UnlinkedDevice struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Device        uint32                 `protobuf:"varint,1,opt,name=device,proto3" json:"device,omitempty"` // 0 if the device was evicted first
+	Mark          uint64                 `protobuf:"fixed64,2,opt,name=mark,proto3" json:"mark,omitempty"`    // the first 8 bytes of its refresh_hash
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UnlinkedDevice) Reset() {
+	*x = UnlinkedDevice{}
+	mi := &file_rookery_store_v1_store_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UnlinkedDevice) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UnlinkedDevice) ProtoMessage() {}
+
+func (x *UnlinkedDevice) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_store_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UnlinkedDevice.ProtoReflect.Descriptor instead.
+func (*UnlinkedDevice) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *UnlinkedDevice) GetDevice() uint32 {
+	if x != nil {
+		return x.Device
+	}
+	return 0
+}
+
+func (x *UnlinkedDevice) GetMark() uint64 {
+	if x != nil {
+		return x.Mark
 	}
 	return 0
 }
@@ -3119,7 +3189,7 @@ type Profile struct {
 
 func (x *Profile) Reset() {
 	*x = Profile{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[27]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3131,7 +3201,7 @@ func (x *Profile) String() string {
 func (*Profile) ProtoMessage() {}
 
 func (x *Profile) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[27]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3144,7 +3214,7 @@ func (x *Profile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Profile.ProtoReflect.Descriptor instead.
 func (*Profile) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{27}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Profile) GetName() string {
@@ -3222,7 +3292,7 @@ type SeenRow struct {
 
 func (x *SeenRow) Reset() {
 	*x = SeenRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[28]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3234,7 +3304,7 @@ func (x *SeenRow) String() string {
 func (*SeenRow) ProtoMessage() {}
 
 func (x *SeenRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[28]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3247,7 +3317,7 @@ func (x *SeenRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeenRow.ProtoReflect.Descriptor instead.
 func (*SeenRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{28}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *SeenRow) GetLastSeen() uint64 {
@@ -3289,7 +3359,7 @@ type DeviceRow struct {
 
 func (x *DeviceRow) Reset() {
 	*x = DeviceRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[29]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3301,7 +3371,7 @@ func (x *DeviceRow) String() string {
 func (*DeviceRow) ProtoMessage() {}
 
 func (x *DeviceRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[29]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3314,7 +3384,7 @@ func (x *DeviceRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceRow.ProtoReflect.Descriptor instead.
 func (*DeviceRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{29}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *DeviceRow) GetDevice() uint32 {
@@ -3391,7 +3461,7 @@ type SkippedRow struct {
 
 func (x *SkippedRow) Reset() {
 	*x = SkippedRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[30]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3403,7 +3473,7 @@ func (x *SkippedRow) String() string {
 func (*SkippedRow) ProtoMessage() {}
 
 func (x *SkippedRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[30]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3416,7 +3486,7 @@ func (x *SkippedRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SkippedRow.ProtoReflect.Descriptor instead.
 func (*SkippedRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{30}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *SkippedRow) GetTotal() uint64 {
@@ -3472,7 +3542,7 @@ type GroupRef struct {
 
 func (x *GroupRef) Reset() {
 	*x = GroupRef{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[31]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3484,7 +3554,7 @@ func (x *GroupRef) String() string {
 func (*GroupRef) ProtoMessage() {}
 
 func (x *GroupRef) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[31]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3497,7 +3567,7 @@ func (x *GroupRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupRef.ProtoReflect.Descriptor instead.
 func (*GroupRef) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{31}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *GroupRef) GetGroup() string {
@@ -3552,7 +3622,7 @@ type GroupSettings struct {
 
 func (x *GroupSettings) Reset() {
 	*x = GroupSettings{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[32]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3564,7 +3634,7 @@ func (x *GroupSettings) String() string {
 func (*GroupSettings) ProtoMessage() {}
 
 func (x *GroupSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[32]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3577,7 +3647,7 @@ func (x *GroupSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupSettings.ProtoReflect.Descriptor instead.
 func (*GroupSettings) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{32}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *GroupSettings) GetName() string {
@@ -3644,7 +3714,7 @@ type GroupMember struct {
 
 func (x *GroupMember) Reset() {
 	*x = GroupMember{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[33]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3656,7 +3726,7 @@ func (x *GroupMember) String() string {
 func (*GroupMember) ProtoMessage() {}
 
 func (x *GroupMember) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[33]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3669,7 +3739,7 @@ func (x *GroupMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMember.ProtoReflect.Descriptor instead.
 func (*GroupMember) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{33}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *GroupMember) GetUser() string {
@@ -3721,7 +3791,7 @@ type GroupEvent struct {
 
 func (x *GroupEvent) Reset() {
 	*x = GroupEvent{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[34]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3733,7 +3803,7 @@ func (x *GroupEvent) String() string {
 func (*GroupEvent) ProtoMessage() {}
 
 func (x *GroupEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[34]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3746,7 +3816,7 @@ func (x *GroupEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupEvent.ProtoReflect.Descriptor instead.
 func (*GroupEvent) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{34}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *GroupEvent) GetGroup() string {
@@ -3849,7 +3919,7 @@ type GroupRow struct {
 
 func (x *GroupRow) Reset() {
 	*x = GroupRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[35]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3861,7 +3931,7 @@ func (x *GroupRow) String() string {
 func (*GroupRow) ProtoMessage() {}
 
 func (x *GroupRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[35]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3874,7 +3944,7 @@ func (x *GroupRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupRow.ProtoReflect.Descriptor instead.
 func (*GroupRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{35}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *GroupRow) GetSettings() *GroupSettings {
@@ -4002,7 +4072,7 @@ type GroupRemains struct {
 
 func (x *GroupRemains) Reset() {
 	*x = GroupRemains{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[36]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4014,7 +4084,7 @@ func (x *GroupRemains) String() string {
 func (*GroupRemains) ProtoMessage() {}
 
 func (x *GroupRemains) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[36]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4027,7 +4097,7 @@ func (x *GroupRemains) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupRemains.ProtoReflect.Descriptor instead.
 func (*GroupRemains) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{36}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *GroupRemains) GetUntil() uint64 {
@@ -4064,7 +4134,7 @@ type GroupLeaver struct {
 
 func (x *GroupLeaver) Reset() {
 	*x = GroupLeaver{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[37]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4076,7 +4146,7 @@ func (x *GroupLeaver) String() string {
 func (*GroupLeaver) ProtoMessage() {}
 
 func (x *GroupLeaver) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[37]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4089,7 +4159,7 @@ func (x *GroupLeaver) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupLeaver.ProtoReflect.Descriptor instead.
 func (*GroupLeaver) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{37}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *GroupLeaver) GetRow() *GroupMemberRow {
@@ -4125,7 +4195,7 @@ type FormerMember struct {
 
 func (x *FormerMember) Reset() {
 	*x = FormerMember{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[38]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4137,7 +4207,7 @@ func (x *FormerMember) String() string {
 func (*FormerMember) ProtoMessage() {}
 
 func (x *FormerMember) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[38]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4150,7 +4220,7 @@ func (x *FormerMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerMember.ProtoReflect.Descriptor instead.
 func (*FormerMember) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{38}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *FormerMember) GetMember() *GroupMember {
@@ -4178,7 +4248,7 @@ type FormerNotice struct {
 
 func (x *FormerNotice) Reset() {
 	*x = FormerNotice{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[39]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4190,7 +4260,7 @@ func (x *FormerNotice) String() string {
 func (*FormerNotice) ProtoMessage() {}
 
 func (x *FormerNotice) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[39]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4203,7 +4273,7 @@ func (x *FormerNotice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerNotice.ProtoReflect.Descriptor instead.
 func (*FormerNotice) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{39}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *FormerNotice) GetTo() *FormerMember {
@@ -4233,7 +4303,7 @@ type GroupTimer struct {
 
 func (x *GroupTimer) Reset() {
 	*x = GroupTimer{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[40]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4245,7 +4315,7 @@ func (x *GroupTimer) String() string {
 func (*GroupTimer) ProtoMessage() {}
 
 func (x *GroupTimer) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[40]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4258,7 +4328,7 @@ func (x *GroupTimer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupTimer.ProtoReflect.Descriptor instead.
 func (*GroupTimer) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{40}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *GroupTimer) GetSeconds() uint32 {
@@ -4301,7 +4371,7 @@ type LogExpiryRow struct {
 
 func (x *LogExpiryRow) Reset() {
 	*x = LogExpiryRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[41]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4313,7 +4383,7 @@ func (x *LogExpiryRow) String() string {
 func (*LogExpiryRow) ProtoMessage() {}
 
 func (x *LogExpiryRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[41]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4326,7 +4396,7 @@ func (x *LogExpiryRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogExpiryRow.ProtoReflect.Descriptor instead.
 func (*LogExpiryRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{41}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *LogExpiryRow) GetSpans() []*LogExpiryRow_Span {
@@ -4380,7 +4450,7 @@ type MemberStatus struct {
 
 func (x *MemberStatus) Reset() {
 	*x = MemberStatus{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[42]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4392,7 +4462,7 @@ func (x *MemberStatus) String() string {
 func (*MemberStatus) ProtoMessage() {}
 
 func (x *MemberStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[42]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4405,7 +4475,7 @@ func (x *MemberStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberStatus.ProtoReflect.Descriptor instead.
 func (*MemberStatus) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{42}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *MemberStatus) GetAsked() bool {
@@ -4457,7 +4527,7 @@ type ChannelRow struct {
 
 func (x *ChannelRow) Reset() {
 	*x = ChannelRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[43]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4469,7 +4539,7 @@ func (x *ChannelRow) String() string {
 func (*ChannelRow) ProtoMessage() {}
 
 func (x *ChannelRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[43]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4482,7 +4552,7 @@ func (x *ChannelRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChannelRow.ProtoReflect.Descriptor instead.
 func (*ChannelRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{43}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ChannelRow) GetMembers() uint32 {
@@ -4536,7 +4606,7 @@ type GroupMemberRow struct {
 
 func (x *GroupMemberRow) Reset() {
 	*x = GroupMemberRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[44]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4548,7 +4618,7 @@ func (x *GroupMemberRow) String() string {
 func (*GroupMemberRow) ProtoMessage() {}
 
 func (x *GroupMemberRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[44]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4561,7 +4631,7 @@ func (x *GroupMemberRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMemberRow.ProtoReflect.Descriptor instead.
 func (*GroupMemberRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{44}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *GroupMemberRow) GetMember() *GroupMember {
@@ -4659,7 +4729,7 @@ type GroupInviteRow struct {
 
 func (x *GroupInviteRow) Reset() {
 	*x = GroupInviteRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[45]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4671,7 +4741,7 @@ func (x *GroupInviteRow) String() string {
 func (*GroupInviteRow) ProtoMessage() {}
 
 func (x *GroupInviteRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[45]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4684,7 +4754,7 @@ func (x *GroupInviteRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupInviteRow.ProtoReflect.Descriptor instead.
 func (*GroupInviteRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{45}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *GroupInviteRow) GetBy() string {
@@ -4711,7 +4781,7 @@ type FanoutRow struct {
 
 func (x *FanoutRow) Reset() {
 	*x = FanoutRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[46]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4723,7 +4793,7 @@ func (x *FanoutRow) String() string {
 func (*FanoutRow) ProtoMessage() {}
 
 func (x *FanoutRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[46]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4736,7 +4806,7 @@ func (x *FanoutRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FanoutRow.ProtoReflect.Descriptor instead.
 func (*FanoutRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{46}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *FanoutRow) GetCursors() []*FanoutCursor {
@@ -4758,7 +4828,7 @@ type FanoutCursor struct {
 
 func (x *FanoutCursor) Reset() {
 	*x = FanoutCursor{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[47]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4770,7 +4840,7 @@ func (x *FanoutCursor) String() string {
 func (*FanoutCursor) ProtoMessage() {}
 
 func (x *FanoutCursor) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[47]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4783,7 +4853,7 @@ func (x *FanoutCursor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FanoutCursor.ProtoReflect.Descriptor instead.
 func (*FanoutCursor) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{47}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *FanoutCursor) GetShard() uint32 {
@@ -4822,7 +4892,7 @@ type BranchMemberRow struct {
 
 func (x *BranchMemberRow) Reset() {
 	*x = BranchMemberRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[48]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4834,7 +4904,7 @@ func (x *BranchMemberRow) String() string {
 func (*BranchMemberRow) ProtoMessage() {}
 
 func (x *BranchMemberRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[48]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4847,7 +4917,7 @@ func (x *BranchMemberRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BranchMemberRow.ProtoReflect.Descriptor instead.
 func (*BranchMemberRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{48}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *BranchMemberRow) GetAccount() uint64 {
@@ -4888,7 +4958,7 @@ type MembershipRow struct {
 
 func (x *MembershipRow) Reset() {
 	*x = MembershipRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[49]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4900,7 +4970,7 @@ func (x *MembershipRow) String() string {
 func (*MembershipRow) ProtoMessage() {}
 
 func (x *MembershipRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[49]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4913,7 +4983,7 @@ func (x *MembershipRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembershipRow.ProtoReflect.Descriptor instead.
 func (*MembershipRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{49}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *MembershipRow) GetConfirmed() bool {
@@ -4958,7 +5028,7 @@ type Fanout struct {
 
 func (x *Fanout) Reset() {
 	*x = Fanout{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[50]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4970,7 +5040,7 @@ func (x *Fanout) String() string {
 func (*Fanout) ProtoMessage() {}
 
 func (x *Fanout) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[50]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4983,7 +5053,7 @@ func (x *Fanout) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fanout.ProtoReflect.Descriptor instead.
 func (*Fanout) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{50}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Fanout) GetShard() uint32 {
@@ -5018,7 +5088,7 @@ type FanoutAck struct {
 
 func (x *FanoutAck) Reset() {
 	*x = FanoutAck{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[51]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5030,7 +5100,7 @@ func (x *FanoutAck) String() string {
 func (*FanoutAck) ProtoMessage() {}
 
 func (x *FanoutAck) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[51]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5043,7 +5113,7 @@ func (x *FanoutAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FanoutAck.ProtoReflect.Descriptor instead.
 func (*FanoutAck) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{51}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *FanoutAck) GetShard() uint32 {
@@ -5074,7 +5144,7 @@ type GroupProgress struct {
 
 func (x *GroupProgress) Reset() {
 	*x = GroupProgress{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[52]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5086,7 +5156,7 @@ func (x *GroupProgress) String() string {
 func (*GroupProgress) ProtoMessage() {}
 
 func (x *GroupProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[52]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5099,7 +5169,7 @@ func (x *GroupProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupProgress.ProtoReflect.Descriptor instead.
 func (*GroupProgress) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{52}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *GroupProgress) GetMembers() []*Watermark {
@@ -5131,7 +5201,7 @@ type MembershipChange struct {
 
 func (x *MembershipChange) Reset() {
 	*x = MembershipChange{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[53]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5143,7 +5213,7 @@ func (x *MembershipChange) String() string {
 func (*MembershipChange) ProtoMessage() {}
 
 func (x *MembershipChange) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[53]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5156,7 +5226,7 @@ func (x *MembershipChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembershipChange.ProtoReflect.Descriptor instead.
 func (*MembershipChange) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{53}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *MembershipChange) GetGroup() string {
@@ -5198,7 +5268,7 @@ type DropOlderChanges struct {
 
 func (x *DropOlderChanges) Reset() {
 	*x = DropOlderChanges{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[54]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5210,7 +5280,7 @@ func (x *DropOlderChanges) String() string {
 func (*DropOlderChanges) ProtoMessage() {}
 
 func (x *DropOlderChanges) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[54]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5223,7 +5293,7 @@ func (x *DropOlderChanges) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropOlderChanges.ProtoReflect.Descriptor instead.
 func (*DropOlderChanges) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{54}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *DropOlderChanges) GetPeer() string {
@@ -5251,7 +5321,7 @@ type AccountDeleted struct {
 
 func (x *AccountDeleted) Reset() {
 	*x = AccountDeleted{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[55]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5263,7 +5333,7 @@ func (x *AccountDeleted) String() string {
 func (*AccountDeleted) ProtoMessage() {}
 
 func (x *AccountDeleted) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[55]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5276,7 +5346,7 @@ func (x *AccountDeleted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountDeleted.ProtoReflect.Descriptor instead.
 func (*AccountDeleted) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{55}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *AccountDeleted) GetUser() string {
@@ -5311,7 +5381,7 @@ type DevicesChanged struct {
 
 func (x *DevicesChanged) Reset() {
 	*x = DevicesChanged{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[56]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5323,7 +5393,7 @@ func (x *DevicesChanged) String() string {
 func (*DevicesChanged) ProtoMessage() {}
 
 func (x *DevicesChanged) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[56]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5336,7 +5406,7 @@ func (x *DevicesChanged) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DevicesChanged.ProtoReflect.Descriptor instead.
 func (*DevicesChanged) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{56}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *DevicesChanged) GetUser() string {
@@ -5392,7 +5462,7 @@ type GroupKeyRow struct {
 
 func (x *GroupKeyRow) Reset() {
 	*x = GroupKeyRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[57]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5404,7 +5474,7 @@ func (x *GroupKeyRow) String() string {
 func (*GroupKeyRow) ProtoMessage() {}
 
 func (x *GroupKeyRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[57]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5417,7 +5487,7 @@ func (x *GroupKeyRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupKeyRow.ProtoReflect.Descriptor instead.
 func (*GroupKeyRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{57}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *GroupKeyRow) GetGroup() string {
@@ -5442,7 +5512,7 @@ type GroupTyping struct {
 
 func (x *GroupTyping) Reset() {
 	*x = GroupTyping{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[58]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5454,7 +5524,7 @@ func (x *GroupTyping) String() string {
 func (*GroupTyping) ProtoMessage() {}
 
 func (x *GroupTyping) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[58]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5467,7 +5537,7 @@ func (x *GroupTyping) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupTyping.ProtoReflect.Descriptor instead.
 func (*GroupTyping) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{58}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *GroupTyping) GetUser() string {
@@ -5519,7 +5589,7 @@ type Spelling struct {
 
 func (x *Spelling) Reset() {
 	*x = Spelling{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[59]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5531,7 +5601,7 @@ func (x *Spelling) String() string {
 func (*Spelling) ProtoMessage() {}
 
 func (x *Spelling) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[59]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5544,7 +5614,7 @@ func (x *Spelling) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spelling.ProtoReflect.Descriptor instead.
 func (*Spelling) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{59}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Spelling) GetUser() string {
@@ -5581,7 +5651,7 @@ type CreateAccount struct {
 
 func (x *CreateAccount) Reset() {
 	*x = CreateAccount{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[60]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5593,7 +5663,7 @@ func (x *CreateAccount) String() string {
 func (*CreateAccount) ProtoMessage() {}
 
 func (x *CreateAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[60]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5606,7 +5676,7 @@ func (x *CreateAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateAccount.ProtoReflect.Descriptor instead.
 func (*CreateAccount) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{60}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *CreateAccount) GetRequest() uint64 {
@@ -5645,7 +5715,7 @@ type NameStatus struct {
 
 func (x *NameStatus) Reset() {
 	*x = NameStatus{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[61]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5657,7 +5727,7 @@ func (x *NameStatus) String() string {
 func (*NameStatus) ProtoMessage() {}
 
 func (x *NameStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[61]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5670,7 +5740,7 @@ func (x *NameStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameStatus.ProtoReflect.Descriptor instead.
 func (*NameStatus) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{61}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *NameStatus) GetUser() string {
@@ -5712,7 +5782,7 @@ type BlockRow struct {
 
 func (x *BlockRow) Reset() {
 	*x = BlockRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[62]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5724,7 +5794,7 @@ func (x *BlockRow) String() string {
 func (*BlockRow) ProtoMessage() {}
 
 func (x *BlockRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[62]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5737,7 +5807,7 @@ func (x *BlockRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockRow.ProtoReflect.Descriptor instead.
 func (*BlockRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{62}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *BlockRow) GetGeneration() uint32 {
@@ -5766,7 +5836,7 @@ type PushClaim struct {
 
 func (x *PushClaim) Reset() {
 	*x = PushClaim{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[63]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5778,7 +5848,7 @@ func (x *PushClaim) String() string {
 func (*PushClaim) ProtoMessage() {}
 
 func (x *PushClaim) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[63]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5791,7 +5861,7 @@ func (x *PushClaim) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushClaim.ProtoReflect.Descriptor instead.
 func (*PushClaim) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{63}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *PushClaim) GetUser() string {
@@ -5856,7 +5926,7 @@ type LogExpiryRow_Span struct {
 
 func (x *LogExpiryRow_Span) Reset() {
 	*x = LogExpiryRow_Span{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[64]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5868,7 +5938,7 @@ func (x *LogExpiryRow_Span) String() string {
 func (*LogExpiryRow_Span) ProtoMessage() {}
 
 func (x *LogExpiryRow_Span) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[64]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5881,7 +5951,7 @@ func (x *LogExpiryRow_Span) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogExpiryRow_Span.ProtoReflect.Descriptor instead.
 func (*LogExpiryRow_Span) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{41, 0}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{42, 0}
 }
 
 func (x *LogExpiryRow_Span) GetFirst() uint64 {
@@ -6128,7 +6198,7 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x06silent\x18\x04 \x01(\bR\x06silent\"2\n" +
 	"\x06Cursor\x12\x16\n" +
 	"\x06device\x18\x01 \x01(\rR\x06device\x12\x10\n" +
-	"\x03seq\x18\x02 \x01(\x04R\x03seq\"\xd5\a\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\"\xe6\b\n" +
 	"\n" +
 	"AccountRow\x12\x18\n" +
 	"\acreated\x18\x01 \x01(\x04R\acreated\x12\x1a\n" +
@@ -6163,9 +6233,14 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\brewrites\x18\xc8\x01 \x01(\v2 .rookery.store.v1.RewritePeriodsR\brewrites\x12A\n" +
 	"\x0fskipped_devices\x18\xc9\x01 \x03(\v2\x17.rookery.store.v1.RangeR\x0eskippedDevices\x12.\n" +
 	"\x05purge\x18\xa2\x02 \x01(\v2\x17.rookery.store.v1.PurgeR\x05purge\x12(\n" +
-	"\x0fevicted_devices\x18\x98\x02 \x03(\x06R\x0eevictedDevices\x12 \n" +
+	"\x0fevicted_devices\x18\x98\x02 \x03(\x06R\x0eevictedDevices\x12A\n" +
+	"\x0fevicted_numbers\x18\x99\x02 \x03(\v2\x17.rookery.store.v1.RangeR\x0eevictedNumbers\x12L\n" +
+	"\x10unlinked_devices\x18\x9a\x02 \x03(\v2 .rookery.store.v1.UnlinkedDeviceR\x0funlinkedDevices\x12 \n" +
 	"\vmany_groups\x18\xac\x02 \x01(\rR\n" +
-	"manyGroups\"\x92\x03\n" +
+	"manyGroups\"<\n" +
+	"\x0eUnlinkedDevice\x12\x16\n" +
+	"\x06device\x18\x01 \x01(\rR\x06device\x12\x12\n" +
+	"\x04mark\x18\x02 \x01(\x06R\x04mark\"\x92\x03\n" +
 	"\aProfile\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\apicture\x18\x02 \x01(\tR\apicture\x12\x14\n" +
@@ -6415,7 +6490,7 @@ func file_rookery_store_v1_store_proto_rawDescGZIP() []byte {
 }
 
 var file_rookery_store_v1_store_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_rookery_store_v1_store_proto_msgTypes = make([]protoimpl.MessageInfo, 65)
+var file_rookery_store_v1_store_proto_msgTypes = make([]protoimpl.MessageInfo, 66)
 var file_rookery_store_v1_store_proto_goTypes = []any{
 	(Profile_Privacy)(0),      // 0: rookery.store.v1.Profile.Privacy
 	(GroupSettings_Who)(0),    // 1: rookery.store.v1.GroupSettings.Who
@@ -6448,47 +6523,48 @@ var file_rookery_store_v1_store_proto_goTypes = []any{
 	(*ReceiptRow)(nil),        // 28: rookery.store.v1.ReceiptRow
 	(*Cursor)(nil),            // 29: rookery.store.v1.Cursor
 	(*AccountRow)(nil),        // 30: rookery.store.v1.AccountRow
-	(*Profile)(nil),           // 31: rookery.store.v1.Profile
-	(*SeenRow)(nil),           // 32: rookery.store.v1.SeenRow
-	(*DeviceRow)(nil),         // 33: rookery.store.v1.DeviceRow
-	(*SkippedRow)(nil),        // 34: rookery.store.v1.SkippedRow
-	(*GroupRef)(nil),          // 35: rookery.store.v1.GroupRef
-	(*GroupSettings)(nil),     // 36: rookery.store.v1.GroupSettings
-	(*GroupMember)(nil),       // 37: rookery.store.v1.GroupMember
-	(*GroupEvent)(nil),        // 38: rookery.store.v1.GroupEvent
-	(*GroupRow)(nil),          // 39: rookery.store.v1.GroupRow
-	(*GroupRemains)(nil),      // 40: rookery.store.v1.GroupRemains
-	(*GroupLeaver)(nil),       // 41: rookery.store.v1.GroupLeaver
-	(*FormerMember)(nil),      // 42: rookery.store.v1.FormerMember
-	(*FormerNotice)(nil),      // 43: rookery.store.v1.FormerNotice
-	(*GroupTimer)(nil),        // 44: rookery.store.v1.GroupTimer
-	(*LogExpiryRow)(nil),      // 45: rookery.store.v1.LogExpiryRow
-	(*MemberStatus)(nil),      // 46: rookery.store.v1.MemberStatus
-	(*ChannelRow)(nil),        // 47: rookery.store.v1.ChannelRow
-	(*GroupMemberRow)(nil),    // 48: rookery.store.v1.GroupMemberRow
-	(*GroupInviteRow)(nil),    // 49: rookery.store.v1.GroupInviteRow
-	(*FanoutRow)(nil),         // 50: rookery.store.v1.FanoutRow
-	(*FanoutCursor)(nil),      // 51: rookery.store.v1.FanoutCursor
-	(*BranchMemberRow)(nil),   // 52: rookery.store.v1.BranchMemberRow
-	(*MembershipRow)(nil),     // 53: rookery.store.v1.MembershipRow
-	(*Fanout)(nil),            // 54: rookery.store.v1.Fanout
-	(*FanoutAck)(nil),         // 55: rookery.store.v1.FanoutAck
-	(*GroupProgress)(nil),     // 56: rookery.store.v1.GroupProgress
-	(*MembershipChange)(nil),  // 57: rookery.store.v1.MembershipChange
-	(*DropOlderChanges)(nil),  // 58: rookery.store.v1.DropOlderChanges
-	(*AccountDeleted)(nil),    // 59: rookery.store.v1.AccountDeleted
-	(*DevicesChanged)(nil),    // 60: rookery.store.v1.DevicesChanged
-	(*GroupKeyRow)(nil),       // 61: rookery.store.v1.GroupKeyRow
-	(*GroupTyping)(nil),       // 62: rookery.store.v1.GroupTyping
-	(*Spelling)(nil),          // 63: rookery.store.v1.Spelling
-	(*CreateAccount)(nil),     // 64: rookery.store.v1.CreateAccount
-	(*NameStatus)(nil),        // 65: rookery.store.v1.NameStatus
-	(*BlockRow)(nil),          // 66: rookery.store.v1.BlockRow
-	(*PushClaim)(nil),         // 67: rookery.store.v1.PushClaim
-	(*LogExpiryRow_Span)(nil), // 68: rookery.store.v1.LogExpiryRow.Span
-	(*MediaStep)(nil),         // 69: rookery.store.v1.MediaStep
-	(*RewritePeriods)(nil),    // 70: rookery.store.v1.RewritePeriods
-	(*Purge)(nil),             // 71: rookery.store.v1.Purge
+	(*UnlinkedDevice)(nil),    // 31: rookery.store.v1.UnlinkedDevice
+	(*Profile)(nil),           // 32: rookery.store.v1.Profile
+	(*SeenRow)(nil),           // 33: rookery.store.v1.SeenRow
+	(*DeviceRow)(nil),         // 34: rookery.store.v1.DeviceRow
+	(*SkippedRow)(nil),        // 35: rookery.store.v1.SkippedRow
+	(*GroupRef)(nil),          // 36: rookery.store.v1.GroupRef
+	(*GroupSettings)(nil),     // 37: rookery.store.v1.GroupSettings
+	(*GroupMember)(nil),       // 38: rookery.store.v1.GroupMember
+	(*GroupEvent)(nil),        // 39: rookery.store.v1.GroupEvent
+	(*GroupRow)(nil),          // 40: rookery.store.v1.GroupRow
+	(*GroupRemains)(nil),      // 41: rookery.store.v1.GroupRemains
+	(*GroupLeaver)(nil),       // 42: rookery.store.v1.GroupLeaver
+	(*FormerMember)(nil),      // 43: rookery.store.v1.FormerMember
+	(*FormerNotice)(nil),      // 44: rookery.store.v1.FormerNotice
+	(*GroupTimer)(nil),        // 45: rookery.store.v1.GroupTimer
+	(*LogExpiryRow)(nil),      // 46: rookery.store.v1.LogExpiryRow
+	(*MemberStatus)(nil),      // 47: rookery.store.v1.MemberStatus
+	(*ChannelRow)(nil),        // 48: rookery.store.v1.ChannelRow
+	(*GroupMemberRow)(nil),    // 49: rookery.store.v1.GroupMemberRow
+	(*GroupInviteRow)(nil),    // 50: rookery.store.v1.GroupInviteRow
+	(*FanoutRow)(nil),         // 51: rookery.store.v1.FanoutRow
+	(*FanoutCursor)(nil),      // 52: rookery.store.v1.FanoutCursor
+	(*BranchMemberRow)(nil),   // 53: rookery.store.v1.BranchMemberRow
+	(*MembershipRow)(nil),     // 54: rookery.store.v1.MembershipRow
+	(*Fanout)(nil),            // 55: rookery.store.v1.Fanout
+	(*FanoutAck)(nil),         // 56: rookery.store.v1.FanoutAck
+	(*GroupProgress)(nil),     // 57: rookery.store.v1.GroupProgress
+	(*MembershipChange)(nil),  // 58: rookery.store.v1.MembershipChange
+	(*DropOlderChanges)(nil),  // 59: rookery.store.v1.DropOlderChanges
+	(*AccountDeleted)(nil),    // 60: rookery.store.v1.AccountDeleted
+	(*DevicesChanged)(nil),    // 61: rookery.store.v1.DevicesChanged
+	(*GroupKeyRow)(nil),       // 62: rookery.store.v1.GroupKeyRow
+	(*GroupTyping)(nil),       // 63: rookery.store.v1.GroupTyping
+	(*Spelling)(nil),          // 64: rookery.store.v1.Spelling
+	(*CreateAccount)(nil),     // 65: rookery.store.v1.CreateAccount
+	(*NameStatus)(nil),        // 66: rookery.store.v1.NameStatus
+	(*BlockRow)(nil),          // 67: rookery.store.v1.BlockRow
+	(*PushClaim)(nil),         // 68: rookery.store.v1.PushClaim
+	(*LogExpiryRow_Span)(nil), // 69: rookery.store.v1.LogExpiryRow.Span
+	(*MediaStep)(nil),         // 70: rookery.store.v1.MediaStep
+	(*RewritePeriods)(nil),    // 71: rookery.store.v1.RewritePeriods
+	(*Purge)(nil),             // 72: rookery.store.v1.Purge
 }
 var file_rookery_store_v1_store_proto_depIdxs = []int32{
 	5,  // 0: rookery.store.v1.Batch.mutations:type_name -> rookery.store.v1.Mutation
@@ -6512,79 +6588,81 @@ var file_rookery_store_v1_store_proto_depIdxs = []int32{
 	13, // 18: rookery.store.v1.OutboxPut.step:type_name -> rookery.store.v1.Step
 	15, // 19: rookery.store.v1.Step.copy:type_name -> rookery.store.v1.Message
 	24, // 20: rookery.store.v1.Step.watermark:type_name -> rookery.store.v1.Watermark
-	54, // 21: rookery.store.v1.Step.fanout:type_name -> rookery.store.v1.Fanout
-	55, // 22: rookery.store.v1.Step.fanout_ack:type_name -> rookery.store.v1.FanoutAck
-	56, // 23: rookery.store.v1.Step.group_progress:type_name -> rookery.store.v1.GroupProgress
-	57, // 24: rookery.store.v1.Step.membership_change:type_name -> rookery.store.v1.MembershipChange
-	59, // 25: rookery.store.v1.Step.account_deleted:type_name -> rookery.store.v1.AccountDeleted
-	62, // 26: rookery.store.v1.Step.group_typing:type_name -> rookery.store.v1.GroupTyping
-	38, // 27: rookery.store.v1.Step.channel_change:type_name -> rookery.store.v1.GroupEvent
-	64, // 28: rookery.store.v1.Step.create_account:type_name -> rookery.store.v1.CreateAccount
-	65, // 29: rookery.store.v1.Step.name_status:type_name -> rookery.store.v1.NameStatus
+	55, // 21: rookery.store.v1.Step.fanout:type_name -> rookery.store.v1.Fanout
+	56, // 22: rookery.store.v1.Step.fanout_ack:type_name -> rookery.store.v1.FanoutAck
+	57, // 23: rookery.store.v1.Step.group_progress:type_name -> rookery.store.v1.GroupProgress
+	58, // 24: rookery.store.v1.Step.membership_change:type_name -> rookery.store.v1.MembershipChange
+	60, // 25: rookery.store.v1.Step.account_deleted:type_name -> rookery.store.v1.AccountDeleted
+	63, // 26: rookery.store.v1.Step.group_typing:type_name -> rookery.store.v1.GroupTyping
+	39, // 27: rookery.store.v1.Step.channel_change:type_name -> rookery.store.v1.GroupEvent
+	65, // 28: rookery.store.v1.Step.create_account:type_name -> rookery.store.v1.CreateAccount
+	66, // 29: rookery.store.v1.Step.name_status:type_name -> rookery.store.v1.NameStatus
 	27, // 30: rookery.store.v1.Step.sent_notice:type_name -> rookery.store.v1.SentNotice
-	60, // 31: rookery.store.v1.Step.devices_changed:type_name -> rookery.store.v1.DevicesChanged
-	67, // 32: rookery.store.v1.Step.push_claim:type_name -> rookery.store.v1.PushClaim
-	43, // 33: rookery.store.v1.Step.former_notice:type_name -> rookery.store.v1.FormerNotice
-	69, // 34: rookery.store.v1.Step.media:type_name -> rookery.store.v1.MediaStep
-	58, // 35: rookery.store.v1.Step.drop_older_changes:type_name -> rookery.store.v1.DropOlderChanges
+	61, // 31: rookery.store.v1.Step.devices_changed:type_name -> rookery.store.v1.DevicesChanged
+	68, // 32: rookery.store.v1.Step.push_claim:type_name -> rookery.store.v1.PushClaim
+	44, // 33: rookery.store.v1.Step.former_notice:type_name -> rookery.store.v1.FormerNotice
+	70, // 34: rookery.store.v1.Step.media:type_name -> rookery.store.v1.MediaStep
+	59, // 35: rookery.store.v1.Step.drop_older_changes:type_name -> rookery.store.v1.DropOlderChanges
 	26, // 36: rookery.store.v1.Step.cleared_in_group:type_name -> rookery.store.v1.ClearedInGroup
 	15, // 37: rookery.store.v1.Entry.message:type_name -> rookery.store.v1.Message
 	17, // 38: rookery.store.v1.Entry.receipt:type_name -> rookery.store.v1.Receipt
 	19, // 39: rookery.store.v1.Entry.device_event:type_name -> rookery.store.v1.DeviceEvent
-	35, // 40: rookery.store.v1.Entry.group_ref:type_name -> rookery.store.v1.GroupRef
-	38, // 41: rookery.store.v1.Entry.group_event:type_name -> rookery.store.v1.GroupEvent
+	36, // 40: rookery.store.v1.Entry.group_ref:type_name -> rookery.store.v1.GroupRef
+	39, // 41: rookery.store.v1.Entry.group_event:type_name -> rookery.store.v1.GroupEvent
 	15, // 42: rookery.store.v1.Entry.post:type_name -> rookery.store.v1.Message
 	16, // 43: rookery.store.v1.Message.payloads:type_name -> rookery.store.v1.DevicePayload
-	42, // 44: rookery.store.v1.Message.former:type_name -> rookery.store.v1.FormerMember
+	43, // 44: rookery.store.v1.Message.former:type_name -> rookery.store.v1.FormerMember
 	18, // 45: rookery.store.v1.Receipt.undelivered:type_name -> rookery.store.v1.Range
-	33, // 46: rookery.store.v1.DeviceEvent.linked:type_name -> rookery.store.v1.DeviceRow
+	34, // 46: rookery.store.v1.DeviceEvent.linked:type_name -> rookery.store.v1.DeviceRow
 	18, // 47: rookery.store.v1.Watermark.undelivered:type_name -> rookery.store.v1.Range
 	18, // 48: rookery.store.v1.Watermark.acked:type_name -> rookery.store.v1.Range
 	18, // 49: rookery.store.v1.Watermark.uncounted:type_name -> rookery.store.v1.Range
 	18, // 50: rookery.store.v1.Watermark.dismissed:type_name -> rookery.store.v1.Range
 	25, // 51: rookery.store.v1.Watermark.timed:type_name -> rookery.store.v1.TimedRange
 	17, // 52: rookery.store.v1.ReceiptRow.receipt:type_name -> rookery.store.v1.Receipt
-	31, // 53: rookery.store.v1.AccountRow.profile:type_name -> rookery.store.v1.Profile
-	63, // 54: rookery.store.v1.AccountRow.spellings:type_name -> rookery.store.v1.Spelling
-	70, // 55: rookery.store.v1.AccountRow.rewrites:type_name -> rookery.store.v1.RewritePeriods
+	32, // 53: rookery.store.v1.AccountRow.profile:type_name -> rookery.store.v1.Profile
+	64, // 54: rookery.store.v1.AccountRow.spellings:type_name -> rookery.store.v1.Spelling
+	71, // 55: rookery.store.v1.AccountRow.rewrites:type_name -> rookery.store.v1.RewritePeriods
 	18, // 56: rookery.store.v1.AccountRow.skipped_devices:type_name -> rookery.store.v1.Range
-	71, // 57: rookery.store.v1.AccountRow.purge:type_name -> rookery.store.v1.Purge
-	0,  // 58: rookery.store.v1.Profile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
-	0,  // 59: rookery.store.v1.Profile.groups:type_name -> rookery.store.v1.Profile.Privacy
-	0,  // 60: rookery.store.v1.Profile.read_receipts:type_name -> rookery.store.v1.Profile.Privacy
-	18, // 61: rookery.store.v1.DeviceRow.hidden:type_name -> rookery.store.v1.Range
-	1,  // 62: rookery.store.v1.GroupSettings.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
-	1,  // 63: rookery.store.v1.GroupSettings.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
-	2,  // 64: rookery.store.v1.GroupMember.role:type_name -> rookery.store.v1.GroupMember.Role
-	3,  // 65: rookery.store.v1.GroupEvent.change:type_name -> rookery.store.v1.GroupEvent.Change
-	36, // 66: rookery.store.v1.GroupEvent.settings:type_name -> rookery.store.v1.GroupSettings
-	37, // 67: rookery.store.v1.GroupEvent.members:type_name -> rookery.store.v1.GroupMember
-	36, // 68: rookery.store.v1.GroupRow.settings:type_name -> rookery.store.v1.GroupSettings
-	37, // 69: rookery.store.v1.GroupRow.heir:type_name -> rookery.store.v1.GroupMember
-	41, // 70: rookery.store.v1.GroupRow.leavers:type_name -> rookery.store.v1.GroupLeaver
-	44, // 71: rookery.store.v1.GroupRow.timers:type_name -> rookery.store.v1.GroupTimer
-	40, // 72: rookery.store.v1.GroupRow.remains:type_name -> rookery.store.v1.GroupRemains
-	70, // 73: rookery.store.v1.GroupRow.rewrites:type_name -> rookery.store.v1.RewritePeriods
-	48, // 74: rookery.store.v1.GroupLeaver.row:type_name -> rookery.store.v1.GroupMemberRow
-	37, // 75: rookery.store.v1.FormerMember.member:type_name -> rookery.store.v1.GroupMember
-	42, // 76: rookery.store.v1.FormerNotice.to:type_name -> rookery.store.v1.FormerMember
-	14, // 77: rookery.store.v1.FormerNotice.entry:type_name -> rookery.store.v1.Entry
-	68, // 78: rookery.store.v1.LogExpiryRow.spans:type_name -> rookery.store.v1.LogExpiryRow.Span
-	18, // 79: rookery.store.v1.LogExpiryRow.overdue:type_name -> rookery.store.v1.Range
-	24, // 80: rookery.store.v1.MemberStatus.progress:type_name -> rookery.store.v1.Watermark
-	37, // 81: rookery.store.v1.GroupMemberRow.member:type_name -> rookery.store.v1.GroupMember
-	24, // 82: rookery.store.v1.GroupMemberRow.progress:type_name -> rookery.store.v1.Watermark
-	51, // 83: rookery.store.v1.FanoutRow.cursors:type_name -> rookery.store.v1.FanoutCursor
-	18, // 84: rookery.store.v1.BranchMemberRow.spans:type_name -> rookery.store.v1.Range
-	14, // 85: rookery.store.v1.Fanout.entries:type_name -> rookery.store.v1.Entry
-	24, // 86: rookery.store.v1.GroupProgress.members:type_name -> rookery.store.v1.Watermark
-	18, // 87: rookery.store.v1.DropOlderChanges.orders:type_name -> rookery.store.v1.Range
-	46, // 88: rookery.store.v1.DevicesChanged.status:type_name -> rookery.store.v1.MemberStatus
-	89, // [89:89] is the sub-list for method output_type
-	89, // [89:89] is the sub-list for method input_type
-	89, // [89:89] is the sub-list for extension type_name
-	89, // [89:89] is the sub-list for extension extendee
-	0,  // [0:89] is the sub-list for field type_name
+	72, // 57: rookery.store.v1.AccountRow.purge:type_name -> rookery.store.v1.Purge
+	18, // 58: rookery.store.v1.AccountRow.evicted_numbers:type_name -> rookery.store.v1.Range
+	31, // 59: rookery.store.v1.AccountRow.unlinked_devices:type_name -> rookery.store.v1.UnlinkedDevice
+	0,  // 60: rookery.store.v1.Profile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
+	0,  // 61: rookery.store.v1.Profile.groups:type_name -> rookery.store.v1.Profile.Privacy
+	0,  // 62: rookery.store.v1.Profile.read_receipts:type_name -> rookery.store.v1.Profile.Privacy
+	18, // 63: rookery.store.v1.DeviceRow.hidden:type_name -> rookery.store.v1.Range
+	1,  // 64: rookery.store.v1.GroupSettings.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
+	1,  // 65: rookery.store.v1.GroupSettings.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
+	2,  // 66: rookery.store.v1.GroupMember.role:type_name -> rookery.store.v1.GroupMember.Role
+	3,  // 67: rookery.store.v1.GroupEvent.change:type_name -> rookery.store.v1.GroupEvent.Change
+	37, // 68: rookery.store.v1.GroupEvent.settings:type_name -> rookery.store.v1.GroupSettings
+	38, // 69: rookery.store.v1.GroupEvent.members:type_name -> rookery.store.v1.GroupMember
+	37, // 70: rookery.store.v1.GroupRow.settings:type_name -> rookery.store.v1.GroupSettings
+	38, // 71: rookery.store.v1.GroupRow.heir:type_name -> rookery.store.v1.GroupMember
+	42, // 72: rookery.store.v1.GroupRow.leavers:type_name -> rookery.store.v1.GroupLeaver
+	45, // 73: rookery.store.v1.GroupRow.timers:type_name -> rookery.store.v1.GroupTimer
+	41, // 74: rookery.store.v1.GroupRow.remains:type_name -> rookery.store.v1.GroupRemains
+	71, // 75: rookery.store.v1.GroupRow.rewrites:type_name -> rookery.store.v1.RewritePeriods
+	49, // 76: rookery.store.v1.GroupLeaver.row:type_name -> rookery.store.v1.GroupMemberRow
+	38, // 77: rookery.store.v1.FormerMember.member:type_name -> rookery.store.v1.GroupMember
+	43, // 78: rookery.store.v1.FormerNotice.to:type_name -> rookery.store.v1.FormerMember
+	14, // 79: rookery.store.v1.FormerNotice.entry:type_name -> rookery.store.v1.Entry
+	69, // 80: rookery.store.v1.LogExpiryRow.spans:type_name -> rookery.store.v1.LogExpiryRow.Span
+	18, // 81: rookery.store.v1.LogExpiryRow.overdue:type_name -> rookery.store.v1.Range
+	24, // 82: rookery.store.v1.MemberStatus.progress:type_name -> rookery.store.v1.Watermark
+	38, // 83: rookery.store.v1.GroupMemberRow.member:type_name -> rookery.store.v1.GroupMember
+	24, // 84: rookery.store.v1.GroupMemberRow.progress:type_name -> rookery.store.v1.Watermark
+	52, // 85: rookery.store.v1.FanoutRow.cursors:type_name -> rookery.store.v1.FanoutCursor
+	18, // 86: rookery.store.v1.BranchMemberRow.spans:type_name -> rookery.store.v1.Range
+	14, // 87: rookery.store.v1.Fanout.entries:type_name -> rookery.store.v1.Entry
+	24, // 88: rookery.store.v1.GroupProgress.members:type_name -> rookery.store.v1.Watermark
+	18, // 89: rookery.store.v1.DropOlderChanges.orders:type_name -> rookery.store.v1.Range
+	47, // 90: rookery.store.v1.DevicesChanged.status:type_name -> rookery.store.v1.MemberStatus
+	91, // [91:91] is the sub-list for method output_type
+	91, // [91:91] is the sub-list for method input_type
+	91, // [91:91] is the sub-list for extension type_name
+	91, // [91:91] is the sub-list for extension extendee
+	0,  // [0:91] is the sub-list for field type_name
 }
 
 func init() { file_rookery_store_v1_store_proto_init() }
@@ -6639,7 +6717,7 @@ func file_rookery_store_v1_store_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_store_v1_store_proto_rawDesc), len(file_rookery_store_v1_store_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   65,
+			NumMessages:   66,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
