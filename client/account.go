@@ -39,6 +39,19 @@ func (c *Client) checkPassword(ctx context.Context, m *core.Machine) (core.Input
 	return nil, why.Err
 }
 
+// checkLostDevice asks whether the owner has since unlinked a device that the server had only lost. It returns the
+// refusal that says so, or nil. After any other outcome the chats stay, and the next Open asks again.
+func (c *Client) checkLostDevice(ctx context.Context, m *core.Machine) error {
+	get, isLost := m.LostDevice()
+	if !isLost {
+		return nil
+	}
+	if why, refused := c.requestToken(ctx, get).(core.NoToken); refused && why.Gone && !why.Lost {
+		return why.Err
+	}
+	return nil
+}
+
 // deviceList is the server's list of an account's devices.
 type deviceList struct {
 	Devices     []deviceRef `json:"devices"`

@@ -99,6 +99,7 @@ var (
 	ErrDisplaced = errors.New("this device connected elsewhere")
 	// ErrUnlinked: the device was unlinked (4103). Opening the same store again with
 	// a password links a new device. If the account is the same, that device sends the unsent messages.
+	// After ReasonDeviceLost, each Open asks the server whether the chats must be erased by now.
 	ErrUnlinked = errors.New("this device was unlinked")
 	// ErrProtocol: the server rejected a frame as malformed (4100, or an unknown
 	// 41xx), or its response cannot be decoded.

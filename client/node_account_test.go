@@ -247,6 +247,71 @@ func TestLogoutWhileAGroupIsLate(t *testing.T) {
 	must(t, c.Logout(t.Context(), client.LogoutOptions{}))
 }
 
+// A device that knows of its eviction keeps its chats, and must still obey a later erasure.
+func TestErasureReachesADeviceThatKnowsOfItsEviction(t *testing.T) {
+	t.Parallel()
+	n, elsewhere := newNode(t), newNode(t)
+	// evicted returns a store that has learnt of its eviction, and a later device of the user.
+	evicted := func(t *testing.T, user string) (cfg client.Config, owner *client.Client) {
+		cfg = n.person(user)
+		store := leaveUnsent(t, cfg)
+		cfg.ReplaceOldest = true
+		for range 10 {
+			owner = open(t, cfg)
+		}
+		cfg.Store, cfg.Password = store, ""
+		c := open(t, cfg)
+		stopsWith(t, c, client.ErrUnlinked)
+		must(t, c.Close())
+		return cfg, owner
+	}
+	hasErasures := func(t *testing.T, c *client.Client, want uint32) {
+		t.Helper()
+		if s := c.Status(); s.Erasures != want {
+			t.Errorf("%d erasures, want %d", s.Erasures, want)
+		}
+	}
+	needsLogin := func(t *testing.T, cfg client.Config) {
+		t.Helper()
+		if _, err := client.Open(t.Context(), cfg); !errors.Is(err, client.ErrUnauthenticated) {
+			t.Fatalf("got %v, want ErrUnauthenticated", err)
+		}
+	}
+	const password, newPassword = "correct horse", "another password"
+
+	t.Run("without an erasure", func(t *testing.T) {
+		cfg, _ := evicted(t, "ann")
+		moved := cfg
+		moved.URL = elsewhere.url()
+		for _, cfg := range []client.Config{cfg, offline(t, cfg), moved} {
+			needsLogin(t, cfg)
+		}
+		cfg.Password = password
+		hasErasures(t, open(t, cfg), 0)
+	})
+	t.Run("opened without a password", func(t *testing.T) {
+		cfg, owner := evicted(t, "ben")
+		must(t, owner.ChangePasswordAndLogoutOthers(t.Context(), password, newPassword))
+		c := open(t, cfg)
+		hasErasures(t, c, 1)
+		stopsWith(t, c, client.ErrUnlinked)
+		hasReason(t, c.Status().Err, client.ReasonDeviceUnlinked)
+		must(t, c.Close())
+
+		needsLogin(t, cfg)
+		cfg.Password = newPassword
+		hasErasures(t, open(t, cfg), 1)
+	})
+	t.Run("opened with a password", func(t *testing.T) {
+		cfg, owner := evicted(t, "cat")
+		must(t, owner.ChangePasswordAndLogoutOthers(t.Context(), password, newPassword))
+		cfg.Password = newPassword
+		c := open(t, cfg)
+		hasErasures(t, c, 1)
+		next[*client.Settled](t, c) // the unsent message has stayed
+	})
+}
+
 func TestNothingStaysBehind(t *testing.T) {
 	t.Parallel()
 	n := newNode(t)

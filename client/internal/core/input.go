@@ -115,7 +115,10 @@ type Lost struct {
 }
 
 // Gone reports that the device is no longer linked. See NoToken for Lost.
-type Gone struct{ Lost bool }
+type Gone struct {
+	Lost bool
+	Err  error // the server's refusal, or nil
+}
 
 // Close stops the machine gracefully.
 type Close struct{}

@@ -212,7 +212,7 @@ func (m *Machine) network(in Input) {
 			}
 		}
 	case Gone:
-		m.auth.unlinked(NoToken{Lost: in.Lost})
+		m.auth.unlinked(NoToken{Lost: in.Lost, Err: in.Err})
 	case Close:
 		m.close()
 	case Broken:
