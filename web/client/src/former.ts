@@ -1,5 +1,6 @@
 // What a store keeps of a device that has ended, and which later device may inherit that.
 
+import { hasCode } from "./errors.js";
 import { Http, jsonRequest } from "./http.js";
 import { emptyDatabase } from "./indexeddb.js";
 import { clear, get, isForSuccessor, keys, listKeys, type Store } from "./store.js";
@@ -17,6 +18,9 @@ interface NewDevice extends DeviceName {
 /** The record `former`. `reason` is that of the refusal which has ended the login. */
 export interface Former extends DeviceName {
   reason?: string;
+  /** After `device_lost`, the last tokens serve to ask whether the chats may still stay. */
+  token?: string;
+  refreshToken?: string;
 }
 
 export async function formerOf(store: Store): Promise<Former | undefined> {
@@ -47,6 +51,21 @@ export async function relationOf(http: Http, store: Store, last: Former | undefi
 /** For an app that keeps data beside a store which has no device. */
 export async function mayInherit(url: string, store: Store, next: NewDevice): Promise<boolean> {
   return (await relationOf(new Http(url, false), store, await formerOf(store), next)) !== "foreign";
+}
+
+export function tokenPath({ serverId }: { serverId?: string }, reportLost: boolean): string {
+  const query = [serverId && `serverId=${encodeURIComponent(serverId)}`, reportLost && "reportLost=true"].filter(Boolean).join("&");
+  return query ? `/v1/tokens?${query}` : "/v1/tokens";
+}
+
+/** Asks whether the owner has since unlinked a device that the server had only lost. Without an answer, the next `open` asks again. */
+export async function checkLostDevice(http: Http, store: Store): Promise<void> {
+  const former = await formerOf(store);
+  if (!former?.refreshToken) return;
+  const { device, serverId, token, refreshToken } = former;
+  const request = jsonRequest("POST", tokenPath(former, true), { refreshToken }, { headers: { Authorization: `Bearer ${token}` } });
+  const reason = await http.send(request).then(() => undefined, (e: unknown) => hasCode(e, "unauthenticated") && e.reason);
+  if (reason === "device_unlinked") await store.write({ [keys.former]: JSON.stringify({ device, serverId, reason } satisfies Former) }, true);
 }
 
 /** An unlinked device may be a stolen one, so its chats and keys go. Its outbox has no other copy, and waits for the account's next device. */

@@ -277,6 +277,32 @@ test("the next open finishes the erasure of an unlinked device, and spares a los
     await assert.rejects(open(t, { store }), { reason: "no_device" });
     assert.equal((await store.list("chats/")).length, left);
   }
+
+  // The server knows no such refresh token, as after an erasure.
+  const store = memoryStore();
+  await store.write({ owner: "ned", former: `{"device":1,"reason":"device_lost","token":"t","refreshToken":"rkr.bmVk.1.a"}`, "chats/note/device": "1" }, true);
+  await assert.rejects(open(t, { store }), { reason: "no_device" });
+  assert.deepEqual(await store.list("chats/"), []);
+});
+
+test("a device that knows of its eviction keeps its chats, until its owner erases them", async (t) => {
+  const store = fileStore(join(root, "eva"));
+  const eva = await signUp(t, "eva", { store });
+  await (await openChats(eva)).timeline("eva").send("a secret note");
+  await until("the server's answer", async () => (await store.list("outbox/")).length === 0 && eva.outbox.length === 0);
+  await eva.close();
+  const logIn = () => open(t, { user: "eva", password, replaceOldest: true });
+  for (let i = 0; i < 9; i++) await logIn();
+  const owner = await logIn();
+  const evicted = await open(t, { store });
+  await until("the eviction", () => evicted.state.error?.reason === "device_lost");
+  await evicted.close();
+
+  for (const url of [node.url, nowhere, other.url]) await assert.rejects(open(t, { store, url }), { reason: "no_device" });
+  assert.match(await filesOf("eva"), /a secret note/);
+  await owner.account.unlinkEvicted();
+  await assert.rejects(open(t, { store }), { reason: "no_device" });
+  assert.doesNotMatch(await filesOf("eva"), /a secret note|rkr\./);
 });
 
 test("a text that is deleted for everyone leaves every file, also one that a crash has left", async (t) => {

@@ -80,10 +80,11 @@ test("a device and the servers that do not know it", async (t) => {
     t.after(() => phone.close());
     await phone.account.unlink(stolen.device);
 
-    // With another device's token, the answer tells nothing about the account.
+    // With a made-up refresh token and another device's token, the answer tells nothing about the account.
     const [[[, own]], [[, another]]] = [await stolen.store.list("login"), await bob.store.list("login")];
     const store = memoryStore();
-    await store.write({ login: JSON.stringify({ ...JSON.parse(own), token: (JSON.parse(another) as { token: string }).token }) }, true);
+    const login = JSON.parse(own) as { refreshToken: string };
+    await store.write({ login: JSON.stringify({ ...login, refreshToken: `${login.refreshToken}A`, token: (JSON.parse(another) as { token: string }).token }) }, true);
     assert.deepEqual(await reasons(lost, bob, stolen, { store }), ["device_lost", "device_lost", "device_unlinked", "device_lost"]);
 
     const again = { ...account, store: lost.store, replaceDevice: lost.device };
@@ -106,12 +107,9 @@ test("a device and the servers that do not know it", async (t) => {
     const phone = await Client.open({ url: home.url, ...account });
     t.after(() => phone.close());
     await phone.account.unlink(lost.device);
-    // Without the key, the server judges by the device's number, which it compares with the time of the restore.
-    // So the reason depends on how many seconds have passed since the restore of the test above.
-    const ended = /^device_(lost|unlinked)$/;
-    assert.match((await visit({ store: lost.store })).outcome, ended);
+    assert.equal((await visit({ store: lost.store })).outcome, "device_unlinked");
     await phone.account.delete(account.password);
-    assert.match((await visit({ store: last.store })).outcome, ended);
+    assert.equal((await visit({ store: last.store })).outcome, "device_unlinked");
     for (const { store } of [lost, last]) await assert.rejects(visit({ store }), { reason: "no_device" });
   });
 });
