@@ -261,6 +261,72 @@ scenario("logout: a tab that closes or crashes meanwhile leaves nothing", "quin"
   }
 });
 
+/** Ends the page as a crash does: without `pagehide`, and with localStorage as the browser last wrote it to the disk. */
+async function prepareCrash(page: Page): Promise<() => Promise<void>> {
+  const written = await page.evaluate("JSON.stringify(localStorage)");
+  return async () => {
+    await page.goto(`${site.url}/bare`);
+    await page.evaluate(`localStorage.clear(); Object.assign(localStorage, ${written}); 0`);
+  };
+}
+
+for (const [user, options] of [["tom", "{}"], ["tim", "{ force: true }"]] as const) {
+  scenario(`logout(${options}): the next page finishes it after a crash, although the browser has lost its last writes`, user, async (page, chat) => {
+    await page.addInitScript(`addEventListener("pagehide", (event) => event.stopImmediatePropagation())`);
+    await open(page, { user, conversation: "bob" });
+    await say(chat, "private");
+    const crash = await prepareCrash(page);
+    await page.evaluate(`{
+      const frame = chat.shadowRoot.querySelector("iframe").contentWindow;
+      const { fetch } = frame;
+      frame.fetch = (url, request) => (request?.method === "DELETE" ? fetch(url, request).then(() => new Promise(() => (window.unlinked = true))) : fetch(url, request));
+    }`);
+    await page.evaluate(`window.setTimeout = () => 0; void chat.logout(${options})`); // the loader must not give up waiting
+    await holds(page, "window.unlinked");
+    await crash();
+
+    await page.goto(site.url);
+    await until("the erasure", async () => (await traces(page, user)).length === 0);
+    await open(page, { user, conversation: "bob" });
+    await say(chat, "next login");
+    await open(page, { user, conversation: "bob" });
+    await shows(chat, "next login");
+    assert.equal(links(user), 2);
+  });
+}
+
+scenario("logout: a draft that a crash brings back is erased, and another user's stays", "una", async (page, chat) => {
+  await api("PUT", "/users/una2", {});
+  const isStored = (text: string) => holds(page, `Object.values(localStorage).some((value) => value.includes("${text}"))`);
+  for (const user of ["una2", "una"]) {
+    await open(page, { user, conversation: "bob" });
+    await composer(chat).fill(`${user} writes`);
+    await isStored(`${user} writes`);
+  }
+  const crash = await prepareCrash(page);
+  await page.evaluate("chat.logout()");
+  await crash();
+
+  await open(page, { user: "una2", conversation: "bob" });
+  assert.equal(await composer(chat).inputValue(), "una2 writes");
+  assert.deepEqual(await traces(page, " una "), []);
+});
+
+scenario("logout: a refusal has its reason, and the next page erases nothing", "vic", async (page, chat) => {
+  const refusal = () => page.evaluate("chat.logout().catch((error) => error instanceof Error && [error.code, error.reason])");
+  await open(page, { user: "vic", conversation: "bob" });
+  await composer(chat).fill("draft");
+  await page.route("**/v1/devices/*", (route) => route.abort());
+  assert.deepEqual(await refusal(), ["network", ""]);
+  await page.unrouteAll();
+  await page.evaluate(`chat.send("refused", "nobody")`);
+  assert.deepEqual(await refusal(), ["failed_precondition", "unsent"]);
+
+  await open(page, { user: "vic", conversation: "bob" });
+  assert.equal(await composer(chat).inputValue(), "draft");
+  assert.equal(links("vic"), 1);
+});
+
 scenario("logout: a device that getToken returns afterwards is unlinked", "ray", async (page) => {
   await page.goto(site.url);
   await page.evaluate(`window.chat = add({ user: "ray", getToken: (request) => getToken(request).then((login) => new Promise((done) => (window.answer = () => done(login)))) })`);

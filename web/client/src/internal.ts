@@ -65,4 +65,4 @@ export { isGroup, timeOfId } from "./ids.js";
 export { hasCode } from "./errors.js";
 export { plaintextChecks } from "./plaintext.js";
 export { inOneTab } from "./tab-lock.js";
-export { accountDeleted } from "./login.js";
+export { accountDeleted, beforeUnlink } from "./login.js";

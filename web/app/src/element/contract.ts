@@ -33,8 +33,14 @@ export interface Embedded {
   send(content: string | Custom, conversation: string): Promise<string>;
   edit(id: string, content: Custom, conversation: string): Promise<void>;
   /** Unlinks the device, and removes its login from the store. The loader erases what is left. */
-  logout(options?: { discard: boolean }): Promise<void>;
+  logout(options?: LogoutOptions): Promise<void>;
   logoutNotice: Notice;
+}
+
+export interface LogoutOptions {
+  discard: boolean;
+  /** The app awaits this when it has nothing more to send, before it asks the server to unlink the device. */
+  beforeUnlink?: () => Promise<void>;
 }
 
 /** What the element shows in place of its frame. */

@@ -3,6 +3,7 @@ import { signal } from "@preact/signals";
 import { isGroup, RookeryError } from "@rookery/client";
 import type { MessageContent } from "@rookery/client/chats";
 import type { VNode } from "preact";
+import { beforeUnlink } from "../../../client/src/internal";
 import { preloadChats } from "../chat/preload";
 import { getMessage } from "../history/queries";
 import { Shell } from "../Shell";
@@ -18,7 +19,7 @@ import { closeDialog, confirm } from "../ui/Dialog";
 import { Empty } from "../ui/Panel";
 import { attempt } from "../ui/toast";
 import { renderers } from "./cards";
-import type { Custom, Host } from "./contract";
+import type { Custom, Host, LogoutOptions } from "./contract";
 import { eraseIfUnlinked, openDevice } from "./device";
 import { forwardEvents } from "./events";
 import { replacePlugins } from "./plugins";
@@ -54,7 +55,7 @@ export function embed(start: () => Promise<void>): VNode {
       await entered;
       await replaceCustom(conversation, id, checked);
     },
-    logout: (options) => entered.then(() => leave(options?.discard ?? false), () => undefined),
+    logout: (options) => entered.then(() => leave(options), () => undefined),
     logoutNotice: { lang: document.documentElement.lang, text: loggedOut.stopped, retry: t("Try again") },
   });
   return <Screen restart={owner.restart} />;
@@ -148,9 +149,10 @@ function stop(owner: Host, error: unknown): void {
   owner.report(error);
 }
 
-async function leave(discard: boolean): Promise<void> {
+async function leave(given?: LogoutOptions): Promise<void> {
+  const options = { discard: given?.discard ?? false, [beforeUnlink]: given?.beforeUnlink };
   leaving = true;
-  await logout({ discard }).finally(() => (leaving = false));
+  await logout(options).finally(() => (leaving = false));
 }
 
 /** Other devices would ignore an edit of anybody else's message, or one that overtakes its target. */

@@ -1,7 +1,8 @@
 // Defines <rookery-chat>. It runs the web app in a frame of the page's own origin, which gives each element its own
 // module state, dialogs, styles and viewport, and lets it call the page's functions. It may share only types with the app.
 import type { ChatElement, Custom, Embedded, GetToken, Host, HostedFrame, LoggedOut, Notice, Renderers } from "./contract";
-import { erase, eraseKeys, eraseOnExit, findLogin } from "./erase";
+import { erase, eraseKeys, eraseOnExit, eraseStrayKeys, findLogin } from "./erase";
+import { notedLogouts, noteLogout, removeNote } from "./leaving";
 import { unlink } from "./unlink";
 
 const tag = "rookery-chat";
@@ -14,8 +15,7 @@ const eraseTimeoutMs = 10_000;
 
 /** Carries the id of a user who logs out to the site's other tabs. */
 const logouts = new BroadcastChannel(`${url} logout`);
-/** Begins the key, in localStorage, of a logout that has not finished. No user's prefix has a colon. */
-const leavingPrefix = `${url} leaving:`;
+/** The users whose logout this tab is still working on. */
 const leavingHere = new Set<string>();
 /** No frame starts while this tab erases. */
 let erasing: Promise<unknown> = Promise.resolve();
@@ -56,12 +56,23 @@ function prefixOf(user: string): string {
 }
 
 /** A full or forbidden storage must not prevent a logout. */
-function ifStorageWorks(work: () => void): void {
-  try {
-    work();
-  } catch (error) {
-    console.warn(`<${tag}>: ${String(error)}`);
-  }
+function warnOfStorage(error: unknown): void {
+  console.warn(`<${tag}>: ${String(error)}`);
+}
+
+/** Runs work after this tab's earlier erasures, and before its next frame starts. */
+function inTurn<T>(work: () => Promise<T>): Promise<T> {
+  const result = erasing.then(work);
+  erasing = result.catch(() => undefined);
+  return result;
+}
+
+/** Returns the device that may stay linked. */
+async function eraseUser(user: string): Promise<number | undefined> {
+  const login = await within(eraseTimeoutMs, erase(prefixOf(user)));
+  if (login) unlink(url, login);
+  await within(eraseTimeoutMs, removeNote(url, user));
+  return login?.device;
 }
 
 function checkId(name: string, id: unknown): void {
@@ -123,33 +134,21 @@ class RookeryChat extends HTMLElement implements ChatElement {
 
   /** Erases the data of users whose tab or browser ended during their logout. */
   static #finishLogouts(): void {
-    ifStorageWorks(() => {
-      for (const key of Object.keys(localStorage)) {
-        const user = key.slice(leavingPrefix.length);
-        if (key.startsWith(leavingPrefix) && !leavingHere.has(user)) RookeryChat.#erase(user).catch(console.error);
+    inTurn(async () => {
+      for (const user of await within(eraseTimeoutMs, notedLogouts(url))) {
+        if (leavingHere.has(user)) continue;
+        logouts.postMessage(user);
+        RookeryChat.#stopAll(user, undefined, true); // an element that has no frame yet may belong to the next login
+        await eraseUser(user).catch(console.error);
       }
-    });
-  }
-
-  /** Stops the user's elements in all tabs, and returns the device that may stay linked. */
-  static #erase(user: string, caller?: RookeryChat): Promise<number | undefined> {
-    logouts.postMessage(user);
-    leavingHere.add(user);
-    const erased = erasing.then(async () => {
-      const login = await within(eraseTimeoutMs, erase(prefixOf(user)));
-      if (login) unlink(url, login);
-      localStorage.removeItem(leavingPrefix + user);
-      return login?.device;
-    }).finally(() => leavingHere.delete(user));
-    erasing = erased.catch(() => undefined);
-    RookeryChat.#stopAll(user, caller, !caller); // after an interrupted logout, a new element may belong to the next login
-    return erased;
+      await within(eraseTimeoutMs, eraseStrayKeys(url));
+    }).catch(warnOfStorage);
   }
 
   /** Removes the user's frames, which would go on showing and storing messages. */
-  static #stopAll(user: string, caller?: RookeryChat, onlyRunning = false): void {
+  static #stopAll(user: string, caller?: RookeryChat, onlyWithFrame = false): void {
     for (const element of [...RookeryChat.#inPage]) {
-      if (element.user !== user || element.#loggedOut || (onlyRunning && !element.#run)) continue;
+      if (element.user !== user || element.#loggedOut || (onlyWithFrame && !element.#root.querySelector("iframe"))) continue;
       Promise.resolve(element.#run?.host.linking).then((login) => login?.user === user && unlink(url, login)).catch(() => undefined);
       const error = failure("unauthenticated", "This device was logged out.");
       element.#show(error, element.#run?.app?.logoutNotice);
@@ -213,25 +212,36 @@ class RookeryChat extends HTMLElement implements ChatElement {
     // The app forgets its device when the session ends, which is before the node has confirmed the unlinking.
     let device: number | undefined;
     findLogin(prefixOf(user)).then((login) => (device = login?.device), () => undefined);
-    const unlinked = this.#call((app) => app.logout({ discard: options?.discard === true || options?.force === true }));
+    // The note precedes the unlinking. So after a crash the logout has either not happened, or the next page finishes it.
+    let noted: Promise<void> | undefined;
+    const note = (): Promise<void> => {
+      leavingHere.add(user);
+      return (noted ??= noteLogout(url, user).catch(warnOfStorage));
+    };
+    const unlinked = this.#call((app) => app.logout({ discard: options?.discard === true || options?.force === true, beforeUnlink: note }));
     if (options?.force !== true) {
-      await unlinked.catch((error: unknown) => {
-        if (!this.#loggedOut && ownError(error).reason !== "outcome_unknown") throw error;
+      await unlinked.catch(async (error: unknown) => {
+        if (this.#loggedOut || ownError(error).reason === "outcome_unknown") return;
+        if (noted) await noted.then(() => inTurn(() => removeNote(url, user))).catch(warnOfStorage).finally(() => leavingHere.delete(user));
+        throw error;
       });
     }
     // The app may still be saving its vault, but the user can walk away from here on.
     for (const element of RookeryChat.#inPage) if (element.user === user) element.#root.querySelector("iframe")?.style.setProperty("visibility", "hidden");
-    leavingHere.add(user);
-    ifStorageWorks(() => localStorage.setItem(leavingPrefix + user, ""));
     const finished = new AbortController();
     addEventListener("pagehide", () => logouts.postMessage(user), { signal: finished.signal });
     eraseOnExit(prefixOf(user), (login) => unlink(url, login), finished.signal).catch(() => undefined); // the erasure below reports the cause
     try {
-      const unconfirmed = await within(unlinkTimeoutMs, unlinked).then(() => undefined, () => device);
-      return { linkedDevice: (await RookeryChat.#erase(user, this)) ?? unconfirmed };
+      const notedAndUnlinked = Promise.allSettled([note(), unlinked]).then(() => unlinked);
+      const unconfirmed = await within(unlinkTimeoutMs, notedAndUnlinked).then(() => undefined, () => device);
+      logouts.postMessage(user);
+      const erased = inTurn(() => eraseUser(user));
+      RookeryChat.#stopAll(user, this);
+      return { linkedDevice: (await erased) ?? unconfirmed };
     } catch (error) {
       throw failure("store", `Cannot erase the chat from this browser: ${ownError(error).message}. Close this site's other tabs, and try again.`);
     } finally {
+      leavingHere.delete(user);
       finished.abort();
     }
   }
