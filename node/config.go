@@ -13,7 +13,7 @@ import (
 	"github.com/rookery-im/rookery/transport/session"
 )
 
-// This file names the types that Config and Node have from other packages, so that a program imports only this one.
+// This file names the types that Config and Node have from other packages, so that a program imports only package node.
 
 // Config configures a node. Start from DefaultConfig, and set Data, Listen and Admin. [settings.Node] describes its fields.
 type Config = settings.Node

@@ -21,7 +21,7 @@ type trial struct {
 	busy   bool            // a read or a page of inputs is under way
 }
 
-// addLate takes a step that has just been parked. If memory has too many, the trial reads them from the rows after all.
+// addLate takes a step that has just been parked. Beyond limits.ParkedInMemory steps, the trial reads the steps from their rows instead.
 func (t *trial) addLate(r *faultRecord, step *storepb.Step) {
 	if t.late = append(t.late, step); len(t.late) > limits.ParkedInMemory {
 		t.stored, t.late, t.batch = r.owed.next, nil, r.batch

@@ -101,7 +101,7 @@ func (d *controller) historyFile(ctx context.Context) ([]byte, error) {
 	}
 }
 
-// addToVault gives the vault the messages that this device had before it.
+// addToVault gives the vault the messages that this device had before the device got the vault's key.
 func (d *controller) addToVault(ctx context.Context) error {
 	file, err := d.historyFile(ctx)
 	if err != nil {
@@ -111,7 +111,7 @@ func (d *controller) addToVault(ctx context.Context) error {
 }
 
 func (r recoveryCall) create(ctx context.Context, overwrite bool) groupResult {
-	// The SDK records messages only from its call on, so the history is taken just before that.
+	// The SDK records only the messages that arrive after CreateRecoveryKey, so the history is read just before that call.
 	file, err := r.historyFile(ctx)
 	if err != nil {
 		return groupResult{err: err}

@@ -10,7 +10,7 @@ import (
 	"github.com/rookery-im/rookery/node/settings"
 )
 
-// withLocalToken gives a request without a token the one that a node may have written to its data directory.
+// withLocalToken adds the token from the node's data directory, if there is such a token, to a request that has none.
 type withLocalToken struct {
 	*http.Transport
 	admin string

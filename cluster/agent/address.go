@@ -136,8 +136,8 @@ func (a Addresses) CheckAdvertise() error {
 	return err
 }
 
-// CheckReachable fails if a member that had the last addresses would lose the members on other machines with these.
-// It leaves a name that does not resolve to CheckAdvertise.
+// CheckReachable fails if a change from the addresses last to the addresses a would cut the node off from members on other machines.
+// A name that does not resolve passes here, because CheckAdvertise reports such a name.
 func (a Addresses) CheckReachable(last Addresses, self control.Member, others []control.Member) error {
 	ownHost, _ := SplitHost(self.Gossip)
 	isOnAnotherMachine := func(m control.Member) bool {

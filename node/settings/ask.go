@@ -134,7 +134,7 @@ func (e *Effective) Check(isReload bool) error {
 	return question{isReload, absolute(e.Config.File), flags}.ask(conn, at.Token)
 }
 
-// asFlags returns the stated settings for a process with another working directory. That process lacks this one's pipes.
+// asFlags returns the stated settings for a process with another working directory. The other process cannot read the caller's pipes.
 func (e *Effective) asFlags() (flags []string, hasOwnPipe bool) {
 	for _, s := range Settings() {
 		texts, isGiven := e.texts[s.Name]

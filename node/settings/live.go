@@ -57,7 +57,7 @@ func (v *Live) Outdated(view *control.View) bool {
 		!maps.Equal(view.Inheritance(v.self, view.Settings()), c.inherited) || view.AgreedHistory(v.self, v.own.History) != c.AgreedHistory
 }
 
-// configuration returns the one that a view with these settings gives. The view may be nil.
+// configuration returns the configuration that would be in force with the view and the stored settings. The view may be nil.
 func (v *Live) configuration(view *control.View, stored *controlpb.Settings) *InForce {
 	row, _ := view.Node(v.self.Node)
 	return overlay(*v.own, sources{

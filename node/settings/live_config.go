@@ -19,7 +19,7 @@ import (
 	"github.com/rookery-im/rookery/transport/api"
 )
 
-// sources are what decides the configuration in force, besides the node's own.
+// sources are the inputs of the configuration in force, apart from the node's own configuration.
 type sources struct {
 	Stated    service.Values
 	inherited service.Inheritance
@@ -53,7 +53,7 @@ type InForce struct {
 	Filter *hook.Filter // nil without a webhook
 }
 
-// overlay applies the inherited values, and the stored ones that suit them.
+// overlay applies the inherited values to own, and then each stored value that is valid together with the inherited values.
 func overlay(own Config, from sources) *InForce {
 	stored := from.Stored
 	c := &InForce{

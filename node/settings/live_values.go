@@ -122,7 +122,7 @@ func (p ClusterConfig) serviceRoles() service.Roles {
 	return control.Member{Roles: p.Roles}.ServiceRoles()
 }
 
-// mayInherit reports whether the node joins a cluster or has one, which may have a use for its files.
+// mayInherit reports whether the node joins a cluster or belongs to a cluster. The cluster's settings may then need the node's files.
 func (c *Config) mayInherit() bool {
 	at, err := datadir.ReadIdentity(c.Data)
 	return len(c.Place.Join) > 0 || c.Place.JoinToken != "" || err == nil && at.Begun

@@ -39,7 +39,7 @@ func checkSameData(running, next string) error {
 	return nil
 }
 
-// clusterSecret returns what the nodes must have in common, unless the data directory or a pipe holds that.
+// clusterSecret returns the secret that the nodes share, unless the secret is in the data directory or comes from a pipe.
 func (c *Config) clusterSecret() (secret []byte) {
 	if c.files.isRegular(c.Place.SecretFile) {
 		read, _ := certs.ReadSecret(c.Place.SecretFile) // Look reports the error

@@ -29,14 +29,14 @@ func (b *backlog) load(rows actor.Rows) error {
 	})
 }
 
-// addBacklog follows the deletion of a subscriber's row. That has raised ChannelRow.changes, so the keys rise.
+// addBacklog must follow the deletion of a subscriber's row. The deletion raises ChannelRow.changes, so each new key is higher than the last.
 func (c *Channel) addBacklog(o *core.Output, m *storepb.GroupMemberRow) {
 	key := string(mailbox.U64(c.subscribers.counters.GetChanges())) + string(mailbox.U64(c.log.Last))
 	o.Put(core.BacklogRow, key, &storepb.GroupMemberRow{Member: m.GetMember(), Joined: m.GetJoined()})
 	c.former.backlog.pending = true
 }
 
-// tellNext goes on with the first unfinished row. complete says whether the store has every row.
+// tellNext relays more removals to the first leaver whose row is unfinished. complete says whether the store has every row.
 func (b *backlog) tellNext(o *core.Output, log *grouplog.Log, complete bool) error {
 	var key []byte
 	var leaver *storepb.GroupMemberRow

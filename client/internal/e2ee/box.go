@@ -207,7 +207,7 @@ func (sk *senderKeys) takeStatusKey(k passedStatusKey) {
 	}
 }
 
-// statusKeys returns the newest keys that have not expired, of those in known and those of this device.
+// statusKeys adds this device's status keys to known, and returns the newest keys that have not expired.
 func (sk *senderKeys) statusKeys(known []passedStatusKey) []passedStatusKey {
 	given := len(known)
 	for _, name := range sk.env.store.keys(prefixStatus) {

@@ -59,7 +59,7 @@ func (m *Machine) deletionSent(id string, r sentRecord, target string) {
 	}
 }
 
-// emptyDeleted is for a message of another device. Only this user and admins can delete what this device has sent.
+// emptyDeleted handles a deletion that another device has sent. Only this user and admins can delete what this device has sent.
 func (ib *inbox) emptyDeleted(to Conversation, in Incoming) {
 	target := sentRecord{Kind: in.Kind, ReplyTo: in.ReplyTo, Payload: in.Payload}.targetOf("delete")
 	if target != "" && (in.From.User == ib.env.self.User || in.RemovedBy != "") {

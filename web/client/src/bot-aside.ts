@@ -20,7 +20,7 @@ export interface Task {
   message: Message;
   /** The ids of the replies that are sent. The server forgets an id sooner than the attempts end. */
   replies: string[];
-  /** Since the start of the bot. The store does not have this number. */
+  /** How often the handler has failed since the bot started. The store does not have this number. */
   attempts?: number;
 }
 

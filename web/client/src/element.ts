@@ -36,7 +36,7 @@ export interface ChatElement extends HTMLElement {
   edit(id: string, content: Custom, conversation?: string): Promise<void>;
   /**
    * Sends what waits, unlinks the device, and erases the user's data from this browser. If something is still unsent, it rejects with the reason `unsent`.
-   * `discard` drops that. `force` does too, also erases if the server cannot be reached, and needs only `user`.
+   * `discard` drops the unsent messages instead. `force` drops them too, also erases if the server cannot be reached, and needs only `user`.
    */
   logout(options?: { discard?: boolean; force?: boolean }): Promise<LoggedOut>;
 }

@@ -180,7 +180,7 @@ export class FileLog {
     this.#ended = [];
   }
 
-  /** Puts the zeros on disk too, and notes that. */
+  /** Syncs the zeros that overwrite ended records, and marks the log as settled up to its present size. */
   async settle(): Promise<void> {
     if (this.#settled === this.size) return;
     if (this.#ended.length > 0) await this.sync();

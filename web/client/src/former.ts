@@ -1,4 +1,4 @@
-// What a store keeps of a device that has ended, and which later device may inherit that.
+// What a store keeps of a device that has ended, and which later device may inherit the kept data.
 
 import { hasCode } from "./errors.js";
 import { Http, jsonRequest } from "./http.js";

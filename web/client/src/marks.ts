@@ -21,7 +21,7 @@ export function isGivenAgain(newest: Partial<Place> | undefined, { order, clock 
   return order > 0 && order <= (newest?.order ?? 0) && clock > (newest?.clock ?? "");
 }
 
-/** Returns what receipts have said of the orders before this one. */
+/** Returns the parts of the undelivered ranges that lie before `order`. */
 export function rangesBefore(undelivered: ReceiptEvent["undelivered"], order: number): ReceiptEvent["undelivered"] {
   return undelivered.filter(({ first }) => first < order).map(({ first, last }) => ({ first, last: Math.min(last, order - 1) }));
 }

@@ -12,7 +12,7 @@ const finishedKept = 256;
 export interface CipherCall {
   type: "cipher";
   id: string;
-  /** An unknown request stops a machine. So an older tab leaves the call alone, until the caller takes over. */
+  /** An unknown request would stop the encryption. So a tab of a lower version ignores the call, and the calling tab takes over. */
   versioned?: { version: number; request: Request };
   /** A tab of release 0.8 sends this in place of `versioned`. */
   request?: Request;

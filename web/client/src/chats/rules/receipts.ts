@@ -76,7 +76,7 @@ export async function recordReadability(records: Records, event: ReadabilityEven
   }
 }
 
-/** Keeps a chat marked when a user's later reports have ended, and a message still shows one that they displaced. */
+/** Reopens a displaced report that a message still shows, once the same user's open reports have ended. So the chat stays marked. */
 export async function reopenDisplaced(records: Records, chat: Chat): Promise<void> {
   if (!chat.openReports) delete chat.displacedReports; // the user has dismissed all reports
   for (let users = onlyDisplaced(chat); users.length > 0; users = onlyDisplaced(chat)) {
@@ -88,7 +88,7 @@ export async function reopenDisplaced(records: Records, chat: Chat): Promise<voi
   }
 }
 
-/** Who lacks a message, or one of the user's changes of it. */
+/** Returns the reports of users who could not read a message, or a change that `me` has made to the message. */
 function shownReports(chat: Chat, message: Message, me: string): { id: string; user: string }[] {
   const lost = lostChanges(chat, message, me).map(({ id, unreadableFor = [nobody] }) => ({ id, users: unreadableFor }));
   if (message.from === me && needsAction(message)) {

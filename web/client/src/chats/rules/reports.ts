@@ -10,7 +10,7 @@ const maxSentChanges = 256;
 /** A bot in an encrypted group reads nothing, and must not displace the reports about people. */
 const maxReportsOfUser = 32;
 const maxOpenReports = 512;
-/** A group has no more members. */
+/** The most members that a group can have. */
 const maxDisplacedUsers = 4096;
 
 /** Notes who cannot read the message or change `id`. */
@@ -27,7 +27,7 @@ export function openReports(chat: Chat, id: string, target: string, users: strin
   }
 }
 
-/** The users whose displaced reports are all that is left of theirs, while the chat has room for another report. */
+/** Returns the users who have displaced reports and no open report. Returns nobody if `openReports` is full. */
 export function onlyDisplaced({ displacedReports = [], openReports = [] }: Chat): string[] {
   if (openReports.length >= maxOpenReports) return [];
   return displacedReports.filter((user) => !openReports.some((report) => report.user === user));
@@ -73,7 +73,7 @@ async function storeInTarget(records: Records, chat: Chat, change: SentChange): 
   chat.changesMovedUpTo = Math.max(chat.changesMovedUpTo ?? 0, timeOfId(change.id) ?? 0);
 }
 
-/** Finds the user's change with this id, and its target. Only the id of an old change makes it search the messages. */
+/** Finds the user's change with this id, and its target. The messages are searched only for an old change. */
 export async function findChange(records: Records, chat: Chat, id: string): Promise<[SentChange?, Message?]> {
   const recent = chat.sentChanges?.find((change) => change.id === id);
   if (recent) return [recent, await records.get(chat.id, recent.target)];

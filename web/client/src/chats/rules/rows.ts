@@ -49,9 +49,9 @@ export interface Message {
   problem?: Partial<Record<"code" | "reason" | "name" | "message", string>>;
   /** The recipients who still cannot decrypt it. Absent if nobody has ever reported that. */
   unreadableFor?: string[];
-  /** The user's changes of it for which the chat's `sentChanges` has no more room. */
+  /** The user's changes of this message for which the chat's `sentChanges` has no more room. */
   earlierChanges?: SentChange[];
-  /** The user has sent its content to them as a new message. */
+  /** The user has sent this message's content, as a new message, to the users who could not read the original. */
   copied?: boolean;
 
   /** A removed reaction stays with an empty emoji, so that an older one cannot return. */
@@ -67,7 +67,7 @@ export interface Message {
   removalRefused?: boolean;
   /** This device has refused an edit or a deletion in the author's name. */
   changeRefused?: boolean;
-  /** Only on a row that is no message, and keeps the deletions of one that this device lacks; see early.ts. */
+  /** The deletions of a message that this device lacks. A row with this field is a placeholder; see early.ts. */
   earlyDeletions?: EarlyChange[];
 }
 
@@ -250,7 +250,7 @@ export interface Absence {
   /** Set during the wait. `number` is the safety number at its start, once known: empty if there was none. */
   absence?: {
     number?: string;
-    /** The number that the refusal has named. The first check of the user makes it `number`. */
+    /** The safety number that the refusal has named. The first check of the user moves the value to `number`. */
     refusedUnder?: string;
     /** Since when the user has a device without keys, by this device's clock. */
     keylessSince?: number;

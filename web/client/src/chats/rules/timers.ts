@@ -34,7 +34,7 @@ export function timerAhead(chat: Timers, time: number): number | undefined {
   return last && isAhead(last, time) ? last.seconds : undefined;
 }
 
-/** A new timer of this time replaces those with a wrong date, which would otherwise count as later. */
+/** Drops the timers that a wrong clock has dated after `time`, which would otherwise override a new timer. */
 export function dropTimersAhead(chat: Timers, time: number): void {
   chat.timers = chat.timers.filter((timer) => !isAhead(timer, time));
 }
