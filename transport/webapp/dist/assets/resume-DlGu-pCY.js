@@ -1,1 +1,0 @@
-import{DeleteAccount as e}from"./account-BUmzsa6h.js";import{jr as i,qn as r}from"./main-B1WP6INt.js";import{n,t}from"./provider-BTtEhjfu.js";async function a(a){let o=n();o?.attempt?.purpose===`delete`&&r(i(e,{issuerToken:(await t(a,o)).issuerToken}))}export{a as resume};
