@@ -83,8 +83,8 @@ func checkFigures(t *testing.T, root fs.FS) (faults []string) {
 			if err := json.Unmarshal([]byte(readText(t, root, file)), &result); err != nil || field(result, "valid") != true {
 				fault("%s is not a valid result", file)
 			}
-			if cpu := fmt.Sprint(field(result, "machine/cpu")); !strings.Contains(performance, cpu) {
-				fault("%s is from the processor %q, which docs/performance.md does not name", file, cpu)
+			if cpu := fmt.Sprint(field(result, "machine/cpu")); !strings.Contains(readText(t, root, page), cpu) {
+				fault("%s is from the processor %q, which %s does not name", file, cpu, page)
 			}
 
 			name := strings.TrimPrefix(file, "bench/results/")
@@ -138,7 +138,7 @@ func TestUntracedFiguresAreFound(t *testing.T) {
 		"bench/results/a.json": {Data: []byte(`{"valid": true, "rate": 1234.5, "machine": {"cpu": "Xeon"}}`)},
 		"bench/results/b.json": {Data: []byte(`{"valid": false, "machine": {"cpu": "EPYC"}}`)},
 
-		"bench/peers/README.md":      {Data: []byte("## Results\n| NATS | [1,230](../results/peers/a.json#/rate) |\n| peer | 8 s |\n## Settings\n| users | 9 |")},
+		"bench/peers/README.md":      {Data: []byte("## Results\nXeon\n| NATS | [1,230](../results/peers/a.json#/rate) |\n| peer | 8 s |\n## Settings\n| users | 9 |")},
 		"bench/results/peers/a.json": {Data: []byte(`{"valid": true, "rate": 50, "machine": {"cpu": "Xeon"}}`)},
 	}
 	want := []string{
