@@ -92,6 +92,6 @@ const (
 	ReasonDiskFull = "disk_full"
 	// unavailable: Every copy of a file is missing or damaged. Waiting does not help; ask for the file to be sent again.
 	ReasonFileLost = "file_lost"
-	// unavailable: A REST request may or may not have succeeded. Resend a message with the same id; after a change of devices, check `GET /v1/devices`.
+	// unavailable: A REST request may or may not have succeeded. Resend a message with the same id. Repeat a call that removes a device.
 	ReasonOutcomeUnknown = "outcome_unknown"
 )
