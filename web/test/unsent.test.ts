@@ -38,9 +38,8 @@ test("unsent work is kept", async (t) => {
 
   await t.test("a text or a caption is no draft any more once its bubble shows", async () => {
     // The user may leave at that very moment, so the page itself looks at what it has stored.
-    const watch = (text: string) => page.evaluateHandle((text) => ({
+    const watch = (text: string) => page.getByRole("log").evaluateHandle((log, text) => ({
       stored: new Promise<string>((resolve) => {
-        const log = document.querySelector("[role=log]") as HTMLElement;
         new MutationObserver(() => log.textContent.includes(text) && resolve(JSON.stringify(localStorage))).observe(log, { childList: true, subtree: true });
       }),
     }), text);
