@@ -19,8 +19,8 @@ const (
 	asideCapacity = 64 << 20
 	asideSmallest = 4 << 10 // what a message counts as at least, which also limits their number
 
-	// A message that still fails when the handler has succeeded for another, this much later, is taken
-	// to fail by itself and not by an outage.
+	// asideTrial tells a bad message from an outage. A message fails alone if it still fails after the
+	// handler has succeeded for another message, at least this long after the first failure.
 	asideTrial = 24 * time.Hour
 
 	keyAside = core.KeyBot + "aside/" // + 16 decimal digits: JSON of task
@@ -170,9 +170,9 @@ func (a *aside) add(t *task, pause time.Duration) bool {
 	return true
 }
 
-// spareLocked returns the task that makes way for a new one, or nil. That is the oldest of the largest sender
-// if that sender fills a tenth of the room, so that one user cannot stop the bot. Otherwise it is the oldest that
-// fails alone, so that such messages do not stop the bot as they add up.
+// spareLocked returns the task that makes way for a new task, or nil. If the largest sender fills a tenth of the room,
+// that sender's oldest task goes, so that one user cannot stop the bot. Otherwise the oldest task that fails alone goes,
+// so that bad messages do not stop the bot as they add up.
 func (a *aside) spareLocked() (oldest *task) {
 	isSpare := func(t *task) bool { return t.failsAlone }
 	if largest := slices.Max(slices.Collect(maps.Values(a.sizes))); largest >= asideCapacity/10 {

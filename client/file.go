@@ -131,7 +131,7 @@ func absolute(path string) (string, error) {
 // forks without exec must close it in the child, which would otherwise keep the lock.
 func (s *FileStore) LockDescriptor() uintptr { return s.lock.Fd() }
 
-// MarkFile passes mark the descriptor that locks the store's file, now and after each compaction.
+// MarkFile calls mark with the descriptor that locks the store's file, now and after each compaction.
 // The store calls unmark before it closes that descriptor. A forked child must close the marked
 // descriptor, as it must close LockDescriptor.
 func (s *FileStore) MarkFile(mark func(descriptor uintptr) (unmark func())) {

@@ -12,8 +12,8 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// stepQueue keeps steps in order. They are rows of the store, because only the disk bounds
-// the parked steps of a backup. The queue is empty when Begin succeeds.
+// stepQueue keeps steps in order. The steps are rows of the store, because a backup can have
+// more parked steps than fit into memory. The queue is empty when Begin succeeds.
 type stepQueue struct {
 	store       host.Store
 	first, next uint64

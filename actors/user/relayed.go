@@ -72,7 +72,8 @@ func (u *State) takeCopy(m *storepb.Step) {
 	u.index.append(disappearingOf(u).mark(e, m.GetTargetTime()), 0, nil)
 }
 
-// renewLateCopy renews the files of a copy that a reprieve keeps for longer than the renewal that its recipient has sent.
+// renewLateCopy renews the files of a sent message whose copy arrives late. The recipient has renewed the files too,
+// but a reprieve can keep the copy for longer than that renewal lasts.
 func (u *State) renewLateCopy(m *storepb.Step) {
 	msg := m.MessageCopy()
 	isLate := u.ctx.Now > msg.GetTime()>>16+millis(limits.LateCopy) // saves the read of the reprieve

@@ -12,7 +12,10 @@ const smallestSize = 4 << 10;
 /** How many changes of a direct chat's timer stay noted. */
 const timersKept = 16;
 const [shortestPause, shortestPauseBehind, longestPause] = [1000, 10_000, 900_000];
-/** A message that still fails when the handler has succeeded for another, this much later, is taken to fail by itself and not by an outage. */
+/**
+ * Tells a bad message from an outage. A message fails alone if it still fails after the handler has succeeded for another message,
+ * at least this long after the first failure.
+ */
 const trial = 86_400_000;
 
 /** A message with what its attempts so far have left behind. */
@@ -214,8 +217,8 @@ export class Aside {
   }
 
   /**
-   * Returns the entry that makes way for a new one. That is the oldest of the largest sender if that sender fills a tenth of the room, so that
-   * one user cannot stop the bot. Otherwise it is the oldest that fails alone, so that such messages do not stop the bot as they add up.
+   * Returns the entry that makes way for a new entry. If the largest sender fills a tenth of the room, that sender's oldest entry goes, so that
+   * one user cannot stop the bot. Otherwise the oldest entry that fails alone goes, so that bad messages do not stop the bot as they add up.
    */
   #spare(): Entry | undefined {
     const largest = Math.max(...this.#sizes.values());

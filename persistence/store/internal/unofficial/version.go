@@ -27,12 +27,12 @@ func checkedLayout() (*layout, error) {
 	return badgerLayout()
 }
 
-// wrongBadger is the error for a program that is built with what found describes.
+// wrongBadger returns the error for a program that is built with another Badger. found describes that Badger.
 func wrongBadger(found, remedy string) error {
 	return fmt.Errorf("this program is built with %s, but Rookery keeps data safe only with Badger %s. %s", found, Version, remedy)
 }
 
-// What mends a build.
+// These instructions tell a developer how to build with the right Badger.
 const (
 	replaceLine = "replace " + Module + " => " + Module + " " + Version
 	getKnown    = "Run `go get " + Module + "@" + Version + "`, or add `" + replaceLine + "` to go.mod, and build again"

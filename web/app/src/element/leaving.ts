@@ -1,4 +1,4 @@
-// Notes the logouts that have begun, so that the next page finishes one that a crash has cut short. It is part of the loader.
+// Notes the logouts that have begun, so that the next page finishes a logout that a crash has cut short. The loader includes this file.
 // A note is a database of its own, because a browser writes localStorage to the disk only seconds later.
 import { completionOf, databasesOf, eraseDatabase, readRecord, resultOf } from "./erase";
 
