@@ -78,13 +78,18 @@ func (dr *directory) judge(from Address, signer []byte, arrived uint64) (p Prote
 		dr.savePeer(from.User, peer)
 		return Encrypted, true
 	case signerUndecided:
-		l := dr.lookup(from.User)
-		l.stale = max(l.stale, arrived)
-		dr.fresh(from.User, forever)
+		dr.lookUpAfter(from.User, arrived)
 		return "", false
 	default:
 		return Unverified, true
 	}
+}
+
+// lookUpAfter asks for a list of a user's devices that is newer than a tick.
+func (dr *directory) lookUpAfter(user string, tick uint64) {
+	l := dr.lookup(user)
+	l.stale = max(l.stale, tick)
+	dr.fresh(user, forever)
 }
 
 // learn takes the recipient's account key from the copy of a message of this user's other device.

@@ -3,6 +3,7 @@ package e2ee
 import (
 	"bytes"
 	"cmp"
+	"encoding/json"
 	"slices"
 )
 
@@ -18,6 +19,8 @@ import (
 //   - Each field of a control has its own senders (rightsOf). README.md says who is trusted for what.
 //   - A device confirms a message or a change if its ack proves nothing (mustConfirm). An unapproved device
 //     acks too.
+//   - A confirmation without a certificate waits for the directory (mayHaveLostCertificate). A store from before
+//     the approval has no certificate, and a confirmation is not repeated.
 //   - Whatever an application has sent is reported if it cannot be read, and a key is not (isReportable,
 //     owesReport). An edit that is lost leaves two versions of a chat.
 //   - A stranger's key, repair or signal gets no answer (isStranger, mayRequest, mayAnswer). An answer would show
@@ -215,6 +218,16 @@ func (ib *inbox) mustConfirm(in Incoming, h header) bool {
 	}
 	// The sender cannot tell this device's ack from that of one that is not approved.
 	return ib.directory.peer(self).hasUnapproved()
+}
+
+// mayHaveLostCertificate reports whether the directory must say if the sender of a confirmation is approved.
+// Only a device that was approved has anything to confirm. arrived is the tick at which the message arrived.
+func (ib *inbox) mayHaveLostCertificate(d decrypted, arrived uint64) bool {
+	if d.signer != nil || ib.directory.lookup(d.header.From.User).asked >= arrived {
+		return false
+	}
+	var c struct{ Report report }
+	return d.header.Control && json.Unmarshal(d.payload, &c) == nil && len(c.Report.Readable)+len(c.Report.Confirmed) > 0
 }
 
 // isStranger reports whether this device has had nothing to do with another. It does not answer such

@@ -176,6 +176,22 @@ func TestRuleRightsOf(t *testing.T) {
 	})
 }
 
+func TestRuleMayHaveLostCertificate(t *testing.T) {
+	const arrived = 10
+	reports := func(r report) change {
+		return func(s *scene) { s.d.header.Control, s.d.payload = true, toJSON(control{Report: &r}) }
+	}
+	ids := []string{"an id"}
+	check(t, func(s *scene) bool { return s.inbox.mayHaveLostCertificate(s.d, arrived) }, rows[bool]{
+		{"a correction", unchanged, true},
+		{"a confirmation", reports(report{Confirmed: ids}), true},
+		{"a report of an unreadable message", reports(report{Unreadable: ids}), false},
+		{"an application's message", func(s *scene) { s.d.header.Control = false }, false},
+		{"with a certificate", func(s *scene) { s.d.signer = aliceKey }, false},
+		{"after a lookup", func(s *scene) { s.directory.lookup(s.d.header.From.User).asked = arrived }, false},
+	}, reports(report{Readable: ids}), func(s *scene) { s.d.signer = nil })
+}
+
 func TestRuleMustConfirm(t *testing.T) {
 	newSibling := siblingsAre(deviceRecord{ID: 3})
 	check(t, func(s *scene) bool { return s.inbox.mustConfirm(s.entry.In, s.d.header) }, rows[bool]{
