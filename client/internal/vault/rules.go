@@ -143,13 +143,18 @@ func (r *rules) leaves(l *line) bool {
 	switch chat := l.Conversation; {
 	case l.role == ordinary || l.role == appMark:
 		return false
-	case l.role == timer: // clearing a conversation does not turn its timer off
-		last := r.timerBefore(chat, r.clearedUpTo(chat)+1)
-		return r.isReplaced(l) || r.isCleared(l) && (!l.isRule() || last != nil && l.Time < last.Time)
+	case l.role == timer:
+		return r.isReplaced(l) || r.isCleared(l) && !r.stillApplies(l)
 	case !l.amends():
 		return l.Time < r.clearedUpTo(chat)
 	}
 	t := l.target()
 	return r.isCleared(l) || r.forgotten[t] || r.removed[identity{t, l.From.User}] ||
 		l.role == reaction && r.touched[t] || l.role == edit && r.isDeleted(t, l)
+}
+
+// stillApplies reports whether a timer counts for the messages after a clearing, which does not turn the timer off.
+func (r *rules) stillApplies(timer *line) bool {
+	last := r.timerBefore(timer.Conversation, r.clearedUpTo(timer.Conversation)+1)
+	return timer.isRule() && (last == nil || timer.Time >= last.Time)
 }
