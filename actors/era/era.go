@@ -203,8 +203,8 @@ func (c *converter) convertUser(n uint32, id string) error {
 }
 
 // load returns an actor that can take a step. A user must be in the new era for that.
-func (c *converter) load(id string) (actor.Core, error) {
-	kind, rows := c.kinds.Of(id), c.rowsOf(id)
+func (c *converter) load(kinds actor.Kinds, id string) (actor.Core, error) {
+	kind, rows := kinds.Of(id), c.rowsOf(id)
 	core, err := kind.Load(id, rows, nil)
 	u, isUser := core.(*user.State)
 	if err != nil || !isUser {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/rookery-im/rookery/actors/group"
 	"github.com/rookery-im/rookery/actors/host"
 	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -81,6 +83,40 @@ func TestParkedCopyHoldsItsFileAfterARestore(t *testing.T) {
 	var row storepb.MediaRow
 	if err := row.UnmarshalVT(rows[string(idKey)]); err != nil || row.GetNextMessage()-row.GetFirstMessage() != 1 {
 		t.Errorf("the id's row is %v: %v", &row, err)
+	}
+}
+
+// A message that a restore takes out of parking can wait for long, so its file must not expire at the next start.
+func TestRestoreRenewsTheFilesOfParkedSteps(t *testing.T) {
+	id := ident.NewMediaID([]byte("photo"))
+	file := ident.ActorOfMedia(id)
+	holding := func(hold *storepb.MessageHold) *storepb.Step {
+		return &storepb.Step{To: file, Body: &storepb.Step_Media{Media: &storepb.MediaStep{Id: id, Body: &storepb.MediaStep_Hold{Hold: hold}}}}
+	}
+	message := &storepb.Message{From: "bob", Device: 1, Peer: "ann", Order: 1, Time: 1 << 16, Media: []string{id}}
+	for name, c := range map[string]struct {
+		step  *storepb.Step
+		lasts time.Duration
+	}{
+		"a copy for another device": {&storepb.Step{To: "bob", Expires: 2, Body: &storepb.Step_Copy{Copy: message}}, limits.TimeToLive},
+		"a renewal":                 {holding(&storepb.MessageHold{Holder: "bob", Sent: 1}), limits.TimeToLive},
+		"the hold of a history":     {holding(&storepb.MessageHold{Holder: "bob", Sent: 1, Conversation: "ann", Position: 1}), 0},
+	} {
+		rows, idKey := rowMap{}, home.Key(file, 'I', []byte(id)...)
+		rows.set(idKey, &storepb.MediaRow{Owner: "bob", Expires: 2})
+		rows.set(home.Key("bob", mailbox.Account), &storepb.AccountRow{Created: 1, LastDevice: 2})
+		for _, device := range []uint32{1, 2} {
+			rows.set(home.Key("bob", mailbox.Device, mailbox.U32(device)...), &storepb.DeviceRow{Device: device})
+		}
+		rows.set(home.Key("", mailbox.Reprieve, []byte("bob")...), &storepb.ReprieveRow{Since: 1})
+		rows.set(home.Key("", mailbox.Parked, mailbox.ParkedSuffix(c.step.GetTo(), 0)...), c.step)
+
+		skipped := rows.restore(t, 0)
+		var row storepb.MediaRow
+		err := row.UnmarshalVT(rows[string(idKey)])
+		if lasts := time.UnixMilli(int64(row.GetExpires())).Sub(restoredAt); err != nil || skipped != nil || lasts != c.lasts {
+			t.Errorf("after %s, the id lasts %v; skipped: %v; %v", name, lasts, skipped, err)
+		}
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/rookery-im/rookery/actors/history"
 	"github.com/rookery-im/rookery/actors/media"
 	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -23,6 +24,16 @@ func (c *converter) convertFile(n uint32, id string) error {
 		return nil
 	}
 	return c.convert(n, id, func() (actor.Output, error) { return media.BeginEra(c.ctx, id, c.rowsOf(id)) })
+}
+
+// kindsFor returns the kinds that take a step. The holds that a restore builds again must renew nothing, but the renewal
+// for a waiting message must. The running node would expire the file before it took that renewal. Its time to live
+// is unknown here, so the file gets the default, which also covers the longest reprieve.
+func (c *converter) kindsFor(step *storepb.Step) actor.Kinds {
+	if hold := step.GetMedia().GetHold(); hold != nil && hold.GetPosition() == 0 {
+		return media.Kinds(media.Settings{TimeToLive: limits.TimeToLive})
+	}
+	return c.kinds
 }
 
 // holdFiles sends the holds of a user's or a group's history. A file's shard may have been captured

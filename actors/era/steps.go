@@ -54,7 +54,7 @@ func (c *converter) deliverStep(step *storepb.Step) error {
 	}
 
 	err := c.convert(n, id, func() (actor.Output, error) {
-		core, err := c.load(id)
+		core, err := c.load(c.kindsFor(step), id)
 		if err != nil {
 			return actor.Output{}, err
 		}

@@ -34,7 +34,7 @@ func (c *converter) mergeTakedowns(n uint32) error {
 	}
 	for records := range slices.Chunk(c.Takedowns.Marks.Records(), limits.JournalPage) {
 		err := c.convert(n, id, func() (actor.Output, error) {
-			core, err := c.load(id)
+			core, err := c.load(c.kinds, id)
 			if err != nil {
 				return actor.Output{}, err
 			}
