@@ -143,6 +143,8 @@ func (r *rules) leaves(l *line) bool {
 	switch chat := l.Conversation; {
 	case l.role == ordinary || l.role == appMark:
 		return false
+	case l.role == forgetTimer: // a clearing does not keep the replaced timer out
+		return false
 	case l.role == timer:
 		return r.isReplaced(l) || r.isCleared(l) && !r.stillApplies(l)
 	case !l.amends():

@@ -39,6 +39,26 @@ func TestTimerDatedAheadYieldsToANewerOne(t *testing.T) {
 	w.expect(key, timerOff, "stays")
 }
 
+// A clearing keeps the last timer before it, so the note that a timer was replaced must outlast the clearing too.
+func TestReplacedTimerStaysOutAfterAClearing(t *testing.T) {
+	w := newWorld(t)
+	phone := w.link()
+	key := phone.create()
+	on := w.timer(timerOn, 24*time.Hour)
+	phone.record(on, w.timer(timerOff, 0))
+	phone.save()
+
+	w.pass(25 * time.Hour)
+	phone.record(w.message(bob, "cleared"))
+	phone.Forget(bob, nil)
+	phone.save()
+	w.pass(time.Hour)
+	phone.record(on, w.message(bob, "stays"))
+	phone.save()
+	w.pass(time.Hour)
+	w.expect(key, timerOff, "stays")
+}
+
 // The end of a timer applies to the messages that follow it, whatever its date.
 func TestEndOfATimerDatedAhead(t *testing.T) {
 	w := newWorld(t)
