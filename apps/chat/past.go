@@ -114,14 +114,18 @@ func (d *controller) loadAbove(c *talk.Conversation, l *talk.Line, n int, done f
 	peer, query := c.Peer, client.HistoryQuery{Before: c.Past.Before, Limit: pageSize}
 	d.startGroupCall(func(ctx context.Context) groupResult {
 		page, err := d.sdk.History(ctx, conversation(peer), query)
+		lines := linesOf(page.Events...)
+		if err == nil {
+			lines, err = withoutReplacedTimers(lines, func() (client.Timers, error) { return d.sdk.Timers(ctx, conversation(peer)) })
+		}
 		if errors.Is(err, client.ErrNotFound) || errors.Is(err, client.ErrPermissionDenied) || errors.Is(err, client.ErrFailedPrecondition) {
-			err = nil // the user has left the group, or history has been turned off
+			err = nil // the user has left the group, or the server keeps no history or no timers
 		}
 		return groupResult{err: err, finish: func(r *groupResult) {
 			if err != nil {
 				d.past.retryAt, r.err = time.Now().Add(pagePause), fmt.Errorf("could not load earlier messages: %w", r.err)
 			}
-			d.stepFor(r, talk.Paged{Conversation: peer, Before: page.Before, Messages: linesOf(page.Events...), Failed: err != nil})
+			d.stepFor(r, talk.Paged{Conversation: peer, Before: page.Before, Messages: lines, Failed: err != nil})
 			d.expire(time.Now())
 			d.loadAbove(c, l, n, done)
 		}}

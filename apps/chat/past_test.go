@@ -75,6 +75,25 @@ func TestFreshLogin(t *testing.T) {
 	}
 }
 
+// A timer with a wrong date stays in the history after it was turned off, and must not come back on through a page.
+func TestPageBringsNoReplacedTimer(t *testing.T) {
+	now := time.Now()
+	at := func(d time.Duration) uint64 { return uint64(now.Add(d).UnixMilli()) << 16 }
+	timer := func(id string, d time.Duration, seconds uint32) talk.Arrived {
+		return talk.Arrived{Conversation: "bob", ID: id, From: "bob", Time: at(d), Body: talk.TimerBody(seconds)}
+	}
+	page := []talk.Arrived{timer("before the list", -time.Hour, 0), timer("off", 0, 0), timer("on", 24*time.Hour, 60)}
+	list := client.Timers{Changes: []client.Timer{{Seconds: 60, Time: client.Time(at(0) - 1)}, {Time: client.Time(at(0))}}}
+
+	lines, err := withoutReplacedTimers(page, func() (client.Timers, error) { return list, nil })
+	succeed(t, err)
+	model := talk.New("alice")
+	model.Step(talk.Paged{Conversation: "bob", Messages: lines})
+	if c := model.Conversation("bob"); len(c.Lines) != 2 || c.TimerAt(at(25*time.Hour)) != 0 {
+		t.Errorf("the chat has %d lines, and a timer of %v", len(c.Lines), c.TimerAt(at(25*time.Hour)))
+	}
+}
+
 // Alice's first device has taken Bob's receipt, so only the list can give her next one the ticks.
 func TestNewDeviceLearnsTicks(t *testing.T) {
 	url, _ := startNode(t, withHistory)

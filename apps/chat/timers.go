@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/rookery-im/rookery/apps/chat/talk"
@@ -39,6 +40,23 @@ func (d *controller) ttl(p talk.Post) time.Duration {
 		}
 	}
 	return chat.TimerAt(math.MaxUint64)
+}
+
+// withoutReplacedTimers leaves out of a page the timers that the server has taken off its list because of their wrong
+// dates. Such a timer would override those that followed it. After an error it returns all lines.
+func withoutReplacedTimers(page []talk.Arrived, list func() (client.Timers, error)) ([]talk.Arrived, error) {
+	isTimer := func(a talk.Arrived) bool { return a.Body.Kind == talk.KindTimer && a.Body.Protection == "" }
+	if !slices.ContainsFunc(page, isTimer) {
+		return page, nil
+	}
+	timers, err := list()
+	if err != nil || len(timers.Changes) == 0 {
+		return page, err
+	}
+	return slices.DeleteFunc(page, func(a talk.Arrived) bool {
+		isListed := slices.ContainsFunc(timers.Changes, func(t client.Timer) bool { return uint64(t.Time) == a.Time })
+		return isTimer(a) && a.Time > uint64(timers.Changes[0].Time) && !isListed
+	}), nil
 }
 
 // repeatTimer sets the timer again if someone lacks it.

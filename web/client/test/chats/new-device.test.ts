@@ -4,7 +4,7 @@ import { test, type TestContext } from "node:test";
 import { until } from "../../../test/node.js";
 import type { GroupTimer, InboxItem } from "../../src/index.js";
 import { FakeClient, settled } from "./fake-client.js";
-import { from, stamp, text } from "./testing.js";
+import { from, having, stamp, text } from "./testing.js";
 
 /** Each chat has two unread messages, with the orders 5 and 7. */
 const entriesOf = (user: string) => [5, 7].map((order) => from(user, order, text("hello"), undefined, user));
@@ -92,3 +92,51 @@ test("without history, the logs of several groups are fetched at once", async (t
   }
   assert.deepEqual(rounds, [8, 8, 4]);
 });
+
+// Bob's timer got a wrong date, and he has since turned it off. The server's list of timers lacks that date.
+for (const source of ["the list of chats", "a page", "a group's log"] as const) {
+  for (const [date, seconds] of [
+    ["is still ahead", Math.floor(Date.now() / 1000) + 365 * 86_400],
+    ["has passed", 10_000],
+  ] as const) {
+    test(`a replaced timer whose date ${date} does not return through ${source}`, async (t) => {
+      const client = new FakeClient();
+      t.after(() => client.close());
+      const id = source === "a group's log" ? "g_1" : "bob";
+      const timer = (order: number, seconds: number) => from("bob", order, { type: "timer", seconds }, undefined, id);
+      const [older, on, off] = [timer(1, 0), having(stamp(seconds), timer(2, 60)), timer(4, 0)];
+      const timers = [
+        { seconds: 60, clock: stamp(3).clock },
+        { seconds: 0, clock: stamp(4).clock },
+      ];
+      Object.assign(client.conversations, { timers: async () => ({ timers }) });
+      Object.assign(client.recovery, { adoptTimer: async () => undefined });
+      client.server.entries = source === "a group's log" ? [older, on, off] : [older, off, on];
+      if (source === "a group's log") {
+        const settings = {
+          name: "",
+          description: "",
+          icon: "",
+          whoMaySend: "EVERYONE",
+          whoMayAdd: "EVERYONE",
+        } as const;
+        client.server.groups = [{ ...settings, group: id, type: "GROUP", memberCount: 2, order: 4, role: "MEMBER" }];
+      } else {
+        const { message: last } = source === "a page" ? off : on;
+        client.server.inbox = [
+          { conversation: id, time: 4000, order: 4, unread: 0, muted: false, accepted: true, last },
+        ];
+      }
+
+      const chats = await client.open();
+      await client.setState({ synced: true, history: source !== "a group's log" });
+      const timeline = chats.timeline(id);
+      t.after(timeline.subscribe(() => undefined));
+      await settled();
+      await client.deliver(having(stamp(seconds + 1), from("bob", 5, text("stays"), undefined, id)));
+      const shown = new Map(timeline.getSnapshot().messages.map((message) => [message.id, message.expiresAt]));
+      assert.ok(shown.has("m1") && shown.has("m4") && shown.has("m5"), [...shown.keys()].join());
+      assert.equal(shown.get("m5"), undefined);
+    });
+  }
+}

@@ -12,6 +12,7 @@ import { addTimer, applyTimers, hasTimer, oweTimer } from "../rules/timers.js";
 import { adoptUnread, estimateUnread, hasEstimates, restoreUnread } from "../rules/unread.js";
 import { patiently } from "../tasks.js";
 import { fetchPage } from "./past.js";
+import { withoutReplacedTimers } from "./timers.js";
 
 /** Each part is needed once for each login, because events keep the chats current from then on. */
 export async function adoptConversations(model: Model): Promise<void> {
@@ -25,7 +26,8 @@ export async function adoptConversations(model: Model): Promise<void> {
   if (!client.state.history) await model.write((writer) => adoptCountsOfLogs(writer, conversations));
   if (!needsChats) return noteListed(model);
 
-  const incomplete = await model.write((writer) => adoptList(writer, conversations));
+  const replaced = await endInReplacedTimers(model, conversations);
+  const incomplete = await model.write((writer) => adoptList(writer, conversations, replaced));
   await noteListed(model);
   await completeAll(model, incomplete);
   notes.set("listed", "yes");
@@ -56,8 +58,24 @@ async function adoptTicks(records: Records, items: InboxItem[]): Promise<void> {
   }
 }
 
+/** Returns the chats whose last message is a timer that no longer counts. */
+async function endInReplacedTimers(model: Model, summaries: ConversationSummary[]): Promise<Set<string>> {
+  const ids = new Set<string>();
+  for (const { conversation: id, last } of summaries) {
+    if (!last) continue;
+    // One chat that fails must not hold up the list.
+    const kept = await withoutReplacedTimers(model, id, [{ type: "message", message: last }]).catch(() => undefined);
+    if (kept?.length === 0) ids.add(id);
+  }
+  return ids;
+}
+
 /** Stores each chat's last message and count, which takes no request. It returns the chats that need `complete`. */
-async function adoptList(records: Records, summaries: ConversationSummary[]): Promise<ConversationSummary[]> {
+async function adoptList(
+  records: Records,
+  summaries: ConversationSummary[],
+  replaced: Set<string>,
+): Promise<ConversationSummary[]> {
   const incomplete: ConversationSummary[] = [];
   for (const summary of summaries) {
     const { conversation, last, accepted } = summary;
@@ -66,7 +84,9 @@ async function adoptList(records: Records, summaries: ConversationSummary[]): Pr
     if (chat.listed || chat.clearedAt) continue;
 
     const plain = !last.protection && !chat.encrypted;
+    const { timers } = chat;
     await recordFetched(records, chat, [{ type: "message", message: last }]);
+    if (replaced.has(conversation)) chat.timers = timers; // the notice still puts the chat on the list
     // The debt is stored with the message, so the message disappears even if `complete` never runs.
     oweTimer(chat, last.clock);
     if (accepted && chat.stranger && !hasMark(chat, "owner")) endRequest(chat);

@@ -7,6 +7,7 @@ import { isChannel } from "../rules/kinds.js";
 import { record } from "../rules/record.js";
 import type { Chat } from "../rules/rows.js";
 import { isGone, patiently } from "../tasks.js";
+import { withoutReplacedTimers } from "./timers.js";
 
 type Entries = HistoryPage["events"];
 
@@ -45,9 +46,10 @@ async function backfill(model: Model, { group, order, timers }: Group): Promise<
   for (let after = Math.max(0, order - backfillEntries); after < order;) {
     const { events, end, next } = await patiently(() => model.client.groups.history(group, after, 256));
     encrypted = warnOfPlaintext(events, encrypted);
+    const valid = await withoutReplacedTimers(model, group, events);
     await model.update(group, (chat, writer) => {
       if (timers && !chat.encrypted) oweTimerFromFirst(chat, events);
-      return record(writer, chat.encrypted ? withoutTimers(events) : events, "import");
+      return record(writer, chat.encrypted ? withoutTimers(events) : valid, "import");
     });
     if (end) return;
     after = next;

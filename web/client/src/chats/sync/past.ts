@@ -10,6 +10,7 @@ import type { Chat } from "../rules/rows.js";
 import { spanAt } from "../rules/spans.js";
 import { isGone } from "../tasks.js";
 import { refreshGroup } from "./groups.js";
+import { withoutReplacedTimers } from "./timers.js";
 
 const pageSize = 100;
 /** Bounds one step, because any number of pages may have nothing to show. */
@@ -63,8 +64,9 @@ export async function fetchPage(model: Model, id: string, beside?: Beside, aroun
   for (let tries = 0; tries < pagesAtOnce; tries++) {
     const { missedChanges } = await model.storedChat(id);
     const page = await requestPage(model, id, beside, around);
+    const events = await withoutReplacedTimers(model, id, page.events);
     const current = await model.update(id, async (chat, writer) => {
-      await recordPage(writer, chat, page, beside);
+      await recordPage(writer, chat, { ...page, events }, beside);
       return chat.missedChanges === missedChanges;
     });
     if (current) return;
