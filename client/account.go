@@ -42,14 +42,20 @@ func (c *Client) checkPassword(ctx context.Context, m *core.Machine) (core.Input
 // checkLostDevice asks whether the owner has since unlinked a device that the server had only lost. It returns the
 // refusal that says so, or nil. After any other outcome the chats stay, and the next Open asks again.
 func (c *Client) checkLostDevice(ctx context.Context, m *core.Machine) error {
-	get, isLost := m.LostDevice()
-	if !isLost {
-		return nil
-	}
-	if why, refused := c.requestToken(ctx, get).(core.NoToken); refused && why.Gone && !why.Lost {
+	get, _ := m.LostDevice()
+	if why, isGone := c.askIfGone(ctx, get); isGone && !why.Lost {
 		return why.Err
 	}
 	return nil
+}
+
+// askIfGone uses a refresh token, if get has one, because only its refusal tells a lost device from an unlinked one.
+func (c *Client) askIfGone(ctx context.Context, get core.GetToken) (why core.NoToken, isGone bool) {
+	if get.Refresh != "" {
+		get.Method = core.ByRefresh
+		why, _ = c.requestToken(ctx, get).(core.NoToken)
+	}
+	return why, why.Gone
 }
 
 // deviceList is the server's list of an account's devices.
@@ -100,6 +106,9 @@ func (c *Client) checkSource(ctx context.Context, last core.GetToken, token stri
 	}
 	switch err := c.rest.do(ctx, http.MethodPost, pathTokens, token, nil, &t); {
 	case errors.Is(err, ErrUnauthenticated):
+		if why, isGone := c.askIfGone(ctx, last); isGone {
+			return why
+		}
 		return core.Token{Token: token} // likewise
 	case err != nil:
 		return noToken(last.Method, err)

@@ -80,6 +80,9 @@ func (c *Client) requestToken(ctx context.Context, e core.GetToken) core.Input {
 		if err == nil {
 			return c.checkSource(ctx, e, t.Token)
 		}
+		if why, isGone := c.askIfGone(ctx, e); isGone { // a backend gets no token for such a device
+			return why
+		}
 	case core.ByLogin:
 		var token core.Token
 		if token, err = c.rest.login(ctx, c.cfg); err == nil {

@@ -42,7 +42,7 @@ type GetToken struct {
 	Device uint32
 	Token  string
 
-	Refresh  string // with ByRefresh
+	Refresh  string // with ByRefresh; with BySource, it serves only to ask whether the device is gone
 	ServerID string
 	Former   uint32 // the store's last device, if Device is 0
 }

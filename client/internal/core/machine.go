@@ -107,6 +107,9 @@ func New(cfg Config, records []Record) (*Machine, error) {
 	if err := m.load(records); err != nil {
 		return nil, err
 	}
+	if cfg.HasSource {
+		m.auth.stored = m.auth.device.Token
+	}
 	return m, nil
 }
 
