@@ -120,7 +120,9 @@ for (const source of ["the list of chats", "a page", "a group's log"] as const) 
           whoMaySend: "EVERYONE",
           whoMayAdd: "EVERYONE",
         } as const;
-        client.server.groups = [{ ...settings, group: id, type: "GROUP", memberCount: 2, order: 4, role: "MEMBER" }];
+        client.server.groups = [
+          { ...settings, group: id, type: "GROUP", memberCount: 2, order: 4, role: "MEMBER", timers },
+        ];
       } else {
         const { message: last } = source === "a page" ? off : on;
         client.server.inbox = [
@@ -134,9 +136,9 @@ for (const source of ["the list of chats", "a page", "a group's log"] as const) 
       t.after(timeline.subscribe(() => undefined));
       await settled();
       await client.deliver(having(stamp(seconds + 1), from("bob", 5, text("stays"), undefined, id)));
-      const shown = new Map(timeline.getSnapshot().messages.map((message) => [message.id, message.expiresAt]));
-      assert.ok(shown.has("m1") && shown.has("m4") && shown.has("m5"), [...shown.keys()].join());
-      assert.equal(shown.get("m5"), undefined);
+      const shown = timeline.getSnapshot().messages.map((message) => message.id);
+      assert.ok(shown.includes("m1") && shown.includes("m4") && shown.includes("m5"), shown.join());
+      assert.equal(chats.list.getSnapshot()[0]?.timerSeconds, 0);
     });
   }
 }
