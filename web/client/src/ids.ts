@@ -43,6 +43,12 @@ export function checkCount(field: string, n: number, most = Number.MAX_SAFE_INTE
   return n;
 }
 
+/** Refuses an option that would be ignored, such as a misspelt one, unless it has no value. */
+export function checkOptionNames<T extends object>(options: T, names: (keyof T & string)[]): void {
+  const unknown = Object.entries(options).find(([name, value]) => value !== undefined && value !== null && !(names as string[]).includes(name));
+  if (unknown) throw invalid(`${unknown[0]}: is not an option of this call, which takes ${names.join(", ")}`);
+}
+
 /** Escapes one segment of a path. It refuses dots, which a URL would resolve to another path. */
 export function segment(field: string, id: string): string {
   if (/^\.{0,2}$/.test(id)) throw invalid(`${field}: must not be empty or dots`);

@@ -5,7 +5,7 @@ import { checkMediaId, decodeContent, encodeContent, present } from "./content.j
 import { conversationOf, wireConversation } from "./convert.js";
 import { invalid, type Problem } from "./errors.js";
 import { Kind, Send_Push, SendSchema } from "./gen/rookery/client/v1/client_pb.js";
-import { checkCount, checkMessageId, checkName, newId } from "./ids.js";
+import { checkCount, checkMessageId, checkName, checkOptionNames, newId } from "./ids.js";
 import type { Content, Conversation, Outgoing, SendOptions, Stamp } from "./types.js";
 
 /** A message in the store, from `queue` until the handler has taken its result. */
@@ -30,8 +30,13 @@ function checkList(field: string, ids: string[], most: number): string[] {
   return unique;
 }
 
+export function checkSendOptionNames(options: SendOptions): void {
+  checkOptionNames(options, ["id", "replyTo", "ttlSeconds", "push", "mentions", "media", "after", "safetyNumber", "allowPlaintext"]);
+}
+
 /** Checks and encodes a message. */
 export function newRecord(to: Conversation, content: Content | string, options: SendOptions, awaited: boolean): OutboxRecord {
+  checkSendOptionNames(options);
   const replyTo = options.replyTo ? checkMessageId("replyTo", options.replyTo) : "";
   if (options.push && !(options.push in Send_Push)) throw invalid("push: must be NONE, NORMAL or URGENT");
   const send = create(SendSchema, {

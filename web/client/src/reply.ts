@@ -3,6 +3,7 @@ import { utf8 } from "./content.js";
 import { stampOf } from "./convert.js";
 import { invalid, RookeryError } from "./errors.js";
 import { toHex } from "./ids.js";
+import { checkSendOptionNames } from "./outbox-record.js";
 import type { ClientEvent, Content, Conversation, Message, SendOptions } from "./types.js";
 
 /** Ends an endless stream. No server takes a message this long. */
@@ -46,6 +47,7 @@ export function replyId({ conversation, from, id }: Message, place: number): str
 export function withReply(sender: Sender, message: Message, replies: Promise<Message>[], leftOut: string[]): BotMessage {
   const { conversation, content } = message;
   const send = async (answer: Content | string | Pieces, options: SendOptions & { id: string }): Promise<Message> => {
+    checkSendOptionNames(options); // before a draft shows the text
     if (leftOut.includes(options.id)) return withoutOrder(sender, conversation, options.id, isPieces(answer) ? await stream(silent, conversation, options.id, answer) : answer);
     if (isPieces(answer)) return sendOrLeaveQueued(sender, conversation, await stream(sender, conversation, options.id, answer), options);
     const reacts = typeof answer === "object" && answer?.type === "reaction";

@@ -115,6 +115,15 @@ test("a handler that runs for a minute is logged", async (t) => {
   await Promise.all([client.close(), ended]);
 });
 
+test("a reply with a misspelt option is refused before a draft shows its text", async (t) => {
+  let reply: Promise<Message> | undefined;
+  const { client, ended } = await startBot(t, (message) => void (reply ??= message.reply(["secret"], { ttl: 60 } as never)));
+  await socket().say(deliver(1, "go"));
+  assert.deepEqual([socket().take("typing"), socket().take("send")], [[], []]);
+  await assert.rejects(async () => reply, { code: "invalid_argument", message: /^ttl: is not an option/ });
+  await Promise.all([client.close(), ended]);
+});
+
 test("a reply streams its pieces as drafts, and a stream that fails ends the typing", async (t) => {
   let next = (): void => undefined;
   async function* pieces(text?: string): AsyncIterable<string> {

@@ -119,6 +119,15 @@ test("a file that is sent offline keeps its place, reports its upload and arrive
   assert.equal(await (await his.file(id)).text(), "<p>");
 });
 
+// Plain JavaScript has no compiler to tell that the message would not disappear.
+test("a timeline refuses an option that it does not have", async (t) => {
+  const { hers } = await pair(t);
+  const refusal = { code: "invalid_argument", message: /^ttlSeconds: is not an option.* replyTo/ };
+  await assert.rejects(hers.send("fleeting", { ttlSeconds: 60 } as never), refusal);
+  await assert.rejects(hers.sendFile(bytes("a"), { type: "document", ttlSeconds: 60 } as never), refusal);
+  assert.deepEqual(texts(hers), []);
+});
+
 test("a file that cannot be sent says why", async (t) => {
   const { hers, his } = await pair(t);
   await assert.rejects(hers.sendFile("text" as never, { type: "document" }), { code: "invalid_argument" });

@@ -74,6 +74,10 @@ test("bad input is refused by name, and holds up nothing", async (t) => {
   await assert.rejects(alice.send("nobody", "hi"), { code: "not_found" });
   await assert.rejects(alice.send("no body", "hi"), /to: must be/);
   await assert.rejects(alice.send(bob.user, "hi", { id: "1" }), /id: must be a UUID/);
+  const misspelt = { code: "invalid_argument", message: /^ttl: is not an option.* ttlSeconds,/ };
+  await assert.rejects(alice.send(bob.user, "hi", { ttl: 60 } as never), misspelt);
+  await assert.rejects(alice.queue(bob.user, "hi", { ttl: 60 } as never), misspelt);
+  await assert.rejects(alice.send("nobody", "hi", { ttl: undefined, timer: null } as never), { code: "not_found" });
   await assert.rejects(alice.send(bob.user, "x".repeat(600_000)), { code: "payload_too_large" });
   await assert.rejects(alice.groups.revokeInvite("g_1", ".."), /code: must not be/);
   await assert.rejects(alice.request("GET", "v1/devices"), /path: must start/);

@@ -1,7 +1,7 @@
 // A message's file, on its way into the model and out of it. sending/uploads.ts gets it onto the server.
 import { bareType, mediaKinds, safeFileName } from "../content.js";
 import { invalid } from "../errors.js";
-import { checkMessageId } from "../ids.js";
+import { checkMessageId, checkOptionNames } from "../ids.js";
 import { blobOf, safeType } from "../media.js";
 import type { Media, MediaType, TransferOptions } from "../types.js";
 import type { FileOptions } from "./api.js";
@@ -15,8 +15,21 @@ export interface Attachment extends Pick<Media, "name" | "caption" | "width" | "
   file: Blob;
 }
 
+const optionNames: (keyof FileOptions)[] = [
+  "type",
+  "replyTo",
+  "contentType",
+  "name",
+  "caption",
+  "width",
+  "height",
+  "durationMs",
+  "thumbnail",
+];
+
 /** The type is not guessed, because a photo that is taken for a document would keep its location. */
 export function attachmentOf(given: Blob | Uint8Array, options: Partial<FileOptions> = {}): Attachment {
+  checkOptionNames(options, optionNames);
   const blob = blobOf(given);
   const { type, name = (given as Partial<File>).name ?? "", caption, width, height, durationMs, thumbnail } = options;
   if (!type || !Object.hasOwn(mediaKinds, type)) throw invalid("type: must be image, video, audio or document");

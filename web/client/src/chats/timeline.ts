@@ -1,6 +1,6 @@
 // One chat behind the public API.
 import { invalid, RookeryError } from "../errors.js";
-import { newId } from "../ids.js";
+import { checkOptionNames, newId } from "../ids.js";
 import type { Content } from "../types.js";
 import type { FileOptions, Timeline } from "./api.js";
 import type { AppSendOptions } from "./app.js";
@@ -66,19 +66,20 @@ export function openTimeline(
       if (!(await feed.jumpTo(id))) throw new RookeryError("not_found", `the chat has no message ${id}`);
     },
     jumpToEnd: () => feed.window.jumpToEnd(),
-    async send(given, { replyTo, onSaved }: AppSendOptions = {}) {
+    async send(given, { onSaved, ...options }: AppSendOptions = {}) {
+      checkOptionNames(options, ["replyTo"]);
       const content = typeof given === "string" ? ({ type: "text", text: given } as const) : copyOf(given);
       checkContent(content);
       typing(false);
       const id = newId();
-      await shownAtEnd(sender.send({ conversation, id, content, replyTo }).then(onSaved));
+      await shownAtEnd(sender.send({ conversation, id, content, replyTo: options.replyTo }).then(onSaved));
       return id;
     },
-    async sendFile(file, options: FileOptions & AppSendOptions) {
+    async sendFile(file, { onSaved, ...options }: Partial<FileOptions> & AppSendOptions = {}) {
       const attachment = attachmentOf(file, options);
       typing(false);
       const id = newId();
-      await shownAtEnd(sender.sendFile(conversation, attachment, options.replyTo, id).then(options.onSaved));
+      await shownAtEnd(sender.sendFile(conversation, attachment, options.replyTo, id).then(onSaved));
       return id;
     },
     async file(id, options) {
