@@ -1,3 +1,4 @@
+import { onAbort } from "./abort.js";
 import { errorOf, hasCode, isQuarantined, problem, problemOf, RookeryError, type Problem } from "./errors.js";
 import type { Login } from "./login.js";
 import { loadMachine, type Machine, type Op, type Plaintext, type Request, type Response, type RestCall, type Result, type VaultCall } from "./machine.js";
@@ -132,11 +133,11 @@ export class Cipher {
     return new Promise((resolve) => {
       const resume = (): void => {
         this.#waiting.delete(resume);
-        signal?.removeEventListener("abort", resume);
+        stopListening();
         resolve();
       };
       this.#waiting.add(resume);
-      signal?.addEventListener("abort", resume);
+      const stopListening = onAbort(signal, resume);
     });
   }
 

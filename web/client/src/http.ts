@@ -1,3 +1,4 @@
+import { onAbort } from "./abort.js";
 import { hasCode, invalid, RookeryError } from "./errors.js";
 import { noStoreHeaders, proxyFor } from "./network.js";
 import { Timer } from "./timer.js";
@@ -145,7 +146,7 @@ async function fetchFrom<T>(fetch: typeof globalThis.fetch, base: string, reques
   const timer = new Timer();
   const progressed = (): void => timer.set(timeoutMs, () => controller.abort(new Error(`no answer for ${timeoutMs / 1000} s`)));
   const abort = (): void => controller.abort();
-  signal?.addEventListener("abort", abort);
+  const stopListening = onAbort(signal, abort);
   progressed();
   try {
     const response = await fetch(base + path, { method, headers, body, signal: controller.signal, cache: noStore || method === "HEAD" ? "no-store" : "default" });
@@ -161,7 +162,7 @@ async function fetchFrom<T>(fetch: typeof globalThis.fetch, base: string, reques
     throw new RookeryError("network", `cannot reach ${base}: ${detail}`, { cause, retryable: true, reason: detail === "ECONNREFUSED" ? "refused" : "" });
   } finally {
     timer.clear();
-    signal?.removeEventListener("abort", abort);
+    stopListening();
   }
 }
 

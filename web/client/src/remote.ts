@@ -1,5 +1,6 @@
 // Carries the requests of client.encryption from any tab to the machine of the connected one.
 
+import { onAbort } from "./abort.js";
 import type { CipherPort } from "./encryption.js";
 import { errorOf, problemOf, RookeryError, type Problem } from "./errors.js";
 import { newId } from "./ids.js";
@@ -44,13 +45,12 @@ export class CipherCaller implements CipherPort {
     const check = (): void => [signal, this.#closing].forEach((s) => s?.throwIfAborted());
     check();
     const id = newId();
-    const cancel = (): void => this.#cancel(id);
-    signal?.addEventListener("abort", cancel);
+    const stopListening = onAbort(signal, () => this.#cancel(id));
     const { result, error } = await new Promise<CipherReply>((resolve) => {
       this.#pending.set(id, { request, resolve });
       this.#ask(id, request);
     });
-    signal?.removeEventListener("abort", cancel);
+    stopListening();
     check();
     if (error) throw errorOf(error);
     return result as Result<O>;

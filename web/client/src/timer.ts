@@ -1,3 +1,5 @@
+import { onAbort } from "./abort.js";
+
 /** Runs at most one pending callback. */
 export class Timer {
   #handle: ReturnType<typeof setTimeout> | undefined;
@@ -36,11 +38,11 @@ export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     const end = (): void => {
       clearTimeout(handle);
-      signal?.removeEventListener("abort", end);
+      stopListening();
       resolve();
     };
     const handle = setTimeout(end, signal?.aborted ? 0 : ms);
-    signal?.addEventListener("abort", end);
+    const stopListening = onAbort(signal, end);
   });
 }
 

@@ -1,3 +1,4 @@
+import { onAbort } from "../abort.js";
 import { invalid, type Problem as Details, RookeryError } from "../errors.js";
 import { baseOf } from "../http.js";
 import { checkCount } from "../ids.js";
@@ -86,7 +87,7 @@ export class Transport {
     const controller = new AbortController();
     const abort = (): void => controller.abort(new Error(`no answer within ${timeoutMs / 1000} s`));
     const timer = setTimeout(abort, timeoutMs);
-    signal?.addEventListener("abort", abort);
+    const stopListening = onAbort(signal, abort);
     try {
       headers = { ...headers, Authorization: `Bearer ${this.#key}` };
       const response = await fetch(`${this.#base}/v1/server${target}`, { method, headers, body, redirect: "manual", signal: controller.signal });
@@ -95,7 +96,7 @@ export class Transport {
       return response.status === 204 ? undefined : fromJson(await response.json(), output);
     } finally {
       clearTimeout(timer);
-      signal?.removeEventListener("abort", abort);
+      stopListening();
     }
   }
 }
