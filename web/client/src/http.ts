@@ -32,6 +32,8 @@ export interface Request<T> extends RequestOptions {
   body?: string | Uint8Array<ArrayBuffer>;
   /** Whether the request may go to a second node although the first may have applied it. */
   repeatable: boolean;
+  /** Is called when the request moves on from a node that may have applied it. */
+  onRepeat?: () => void;
   timeoutMs?: number;
   /** Keeps the response out of the HTTP cache, which no logout can erase. */
   noStore?: boolean;
@@ -131,6 +133,7 @@ export class Http {
       } catch (e) {
         // A node that is cut off answers unavailable without a delay. A delay must be obeyed.
         if (!hasCode(e, "network", "unavailable") || e.retryAfterMs > 0 || !(request.repeatable || e.reason === "refused")) throw e;
+        if (e.reason !== "refused") request.onRepeat?.();
         failure = e;
       }
     }
