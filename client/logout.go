@@ -97,18 +97,22 @@ func (c *Client) unlinkSelf(ctx context.Context) error {
 			device = list[i].Device
 		}
 	}
-	return c.withToken(ctx, func(token string) error {
-		err := c.askToUnlink(ctx, &unlinking{device, token})
-		if tokenExpired(err) {
+	return c.withToken(ctx, func(token string) error { return c.askToUnlink(ctx, &unlinking{device, token}) })
+}
+
+// askToUnlink moves on from a node that does not answer, because the server's refusal of a repeat confirms the unlinking too.
+func (c *Client) askToUnlink(ctx context.Context, u *unlinking) error {
+	ctx, cancel := context.WithTimeout(ctx, restTimeout)
+	defer cancel()
+	header := http.Header{"Authorization": {"Bearer " + u.token}}
+	err := c.rest.nodes.each(ctx, true, func(ctx context.Context, b base) error {
+		earlier := c.unconfirmed.Swap(u)
+		err := c.rest.at(ctx, b, http.MethodDelete, devicePath(u.device), header, nil, nil)
+		if tokenExpired(err) || dialFailed(err) {
 			c.unconfirmed.Store(earlier) // this request has changed nothing
 		}
 		return err
 	})
-}
-
-func (c *Client) askToUnlink(ctx context.Context, u *unlinking) error {
-	c.unconfirmed.Store(u)
-	err := c.rest.do(ctx, http.MethodDelete, devicePath(u.device), u.token, nil, nil)
 	if err != nil && noToken(0, err).Gone { // the server holds this refusal back until the groups know
 		return nil
 	}

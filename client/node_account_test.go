@@ -295,6 +295,63 @@ func TestLogoutWhileAGroupIsLate(t *testing.T) {
 	must(t, c.Logout(t.Context(), client.LogoutOptions{}))
 }
 
+// A logout moves on from a node that gives no answer, and still reports only what the server has confirmed.
+func TestLogoutFindsAnotherNode(t *testing.T) {
+	t.Parallel()
+	n := newNode(t)
+	answer := func(status int, body string) (*http.Response, error) {
+		return &http.Response{StatusCode: status, Body: io.NopCloser(strings.NewReader(body))}, nil
+	}
+	for user, story := range map[string]struct{ firstUnlinks, tokenExpires bool }{
+		"request-lost":  {},
+		"answer-lost":   {firstUnlinks: true},
+		"token-expires": {firstUnlinks: true, tokenExpires: true},
+	} {
+		t.Run(user, func(t *testing.T) {
+			var c *client.Client
+			var knowsSecond atomic.Bool
+			transport := &http.Transport{}
+			defer transport.CloseIdleConnections()
+			cfg := n.person(user)
+			cfg.HTTPClient = &http.Client{Transport: roundTripper(func(r *http.Request) (*http.Response, error) {
+				path, atSecond := strings.CutPrefix(r.URL.Path, "/second")
+				r = r.Clone(r.Context())
+				r.URL.Path = path
+				switch {
+				case path == "/v1/nodes":
+					return answer(http.StatusOK, `{"nodes":[{"url":"ws://`+n.address+`/second/v1/ws"}]}`)
+				case path == "/v1/devices" && r.Method == http.MethodGet:
+					knowsSecond.Store(atSecond)
+					return nil, io.ErrUnexpectedEOF
+				case r.Method != http.MethodDelete, atSecond && !story.tokenExpires:
+					return transport.RoundTrip(r)
+				case atSecond:
+					return answer(http.StatusUnauthorized, `{"code":"unauthenticated","reason":"token_expired"}`)
+				case story.firstUnlinks:
+					resp, err := transport.RoundTrip(r)
+					must(t, err)
+					must(t, resp.Body.Close())
+					stopsWith(t, c, client.ErrUnlinked)
+				}
+				return nil, io.ErrUnexpectedEOF
+			})}
+			c = open(t, cfg)
+			next[*client.Drained](t, c)
+			waittest.Until(t, "the list of nodes", func() bool {
+				_, _ = c.Devices(t.Context()) // fails at every node that the client knows
+				return knowsSecond.Load()
+			})
+
+			if err := c.Logout(t.Context(), client.LogoutOptions{}); story.tokenExpires {
+				hasReason(t, err, client.ReasonOutcomeUnknown)
+			} else {
+				must(t, err)
+			}
+			stopsWith(t, c, client.ErrUnlinked)
+		})
+	}
+}
+
 // A device that knows of its eviction keeps its chats, and must still obey a later erasure.
 func TestErasureReachesADeviceThatKnowsOfItsEviction(t *testing.T) {
 	t.Parallel()
