@@ -1,6 +1,6 @@
 // Finds what would be lost with a store, and gives it time to be sent.
 
-import { RookeryError } from "./errors.js";
+import { problemOf, RookeryError } from "./errors.js";
 import type { OutboxRecord } from "./outbox-record.js";
 import { heldByChats, type Unsent } from "./receivers.js";
 import { keys, listKeys, type Store } from "./store.js";
@@ -11,6 +11,11 @@ const pollInterval = 50;
 /** A client that has been woken reconnects within this time, if its server is up. */
 const reconnectTime = 1500;
 
+interface Wakeable {
+  state: ConnectionState;
+  wake(): void;
+}
+
 export function unsentError(message: string): RookeryError {
   return new RookeryError("failed_precondition", message, { reason: "unsent" });
 }
@@ -20,7 +25,7 @@ export async function unsentRecords(store: Store): Promise<OutboxRecord[]> {
   return (await store.list(keys.outbox)).map(([, value]) => JSON.parse(value) as OutboxRecord).filter(({ sent }) => !sent);
 }
 
-export async function countUnsent(client: object, store: Store): Promise<Unsent> {
+async function countUnsent(client: object, store: Store): Promise<Unsent> {
   // A message moves between the outbox and the chats in both directions, so the outbox is read twice.
   const before = await unsentRecords(store);
   const held = await (heldByChats.get(client)?.count() ?? countInClosedChats(store));
@@ -34,14 +39,25 @@ async function countInClosedChats(store: Store): Promise<Unsent> {
 }
 
 /** Polls until `isBusy` is false, the signal aborts, or the client cannot connect. */
-export async function waitWhile(isBusy: () => Promise<boolean>, client: { state: ConnectionState; wake(): void }, signal: AbortSignal): Promise<void> {
+export async function waitWhile(isBusy: () => Promise<boolean>, client: Wakeable, signal: AbortSignal): Promise<void> {
   const began = Date.now();
   if (client.state.status === "offline") client.wake();
   const isHopeless = (): boolean => client.state.status === "closed" || (client.state.status === "offline" && Date.now() - began > reconnectTime);
   while (!signal.aborted && !isHopeless() && (await isBusy())) await sleep(pollInterval, signal);
 }
 
+/** Sends what waits and saves the vault, with this time for each, and throws if something is left. */
+export async function finishWork(client: Wakeable & { recovery: { flush(options: { signal: AbortSignal }): Promise<void> } }, store: Store, ms: number): Promise<void> {
+  await waitWhile(async () => (await countUnsent(client, store)).moving > 0, client, AbortSignal.timeout(ms));
+  const failure = await client.recovery.flush({ signal: AbortSignal.timeout(ms) }).then(() => undefined, problemOf);
+
+  const { count, failed } = await countUnsent(client, store);
+  if (count > 0) throw unsentError(`messages are not sent yet (${count}); try again, or log out with discard`);
+  if (failed > 0) throw unsentError(`messages have failed in some chats (${failed}); retry or delete them, or log out with discard`);
+  if (failure && (await hasUnsavedMessages(store))) throw unsentError(`messages are not in the vault yet (${failure.message}); try again, or log out with discard`);
+}
+
 /** The records of the pending list of client/internal/vault, under the prefix that `cipherKeys` gives. */
-export async function hasUnsavedMessages(store: Store): Promise<boolean> {
+async function hasUnsavedMessages(store: Store): Promise<boolean> {
   return (await listKeys(store, keys.cipher)).some((key) => /^e2ee\/[^/]+\/\d+\/m\/vault\/pending\//.test(key));
 }
