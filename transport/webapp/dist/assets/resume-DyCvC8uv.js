@@ -1,1 +1,0 @@
-import{DeleteAccount as e}from"./account-BG0Wj2cl.js";import{jr as i,qn as r}from"./main-B-zHc2tw.js";import{n,t}from"./provider-CRuotq_z.js";async function a(a){let o=n();o?.attempt?.purpose===`delete`&&r(i(e,{issuerToken:(await t(a,o)).issuerToken}))}export{a as resume};
