@@ -137,7 +137,7 @@ func (w *world) Ask(_ context.Context, q *nodepb.Ask) (*nodepb.Answer, error) {
 		return refused(fault.Unauthenticated, fault.ReasonDeviceUnlinked, "this device is not linked"), nil
 	case q.GetGetDevices() != nil:
 		return &nodepb.Answer{Body: &nodepb.Answer_Devices{Devices: &nodepb.DeviceList{
-			Devices: []*storepb.DeviceRow{{Device: 1, Name: "phone", Linked: 1000}, {Device: 2, Linked: 2000}}, Time: 99,
+			Devices: []*storepb.DeviceRow{{Device: 1, Name: "phone", Linked: 1000}, {Device: 2, Linked: 2000}}, Time: 99, Account: 7,
 		}}}, nil
 	case q.GetPatchProfile() != nil:
 		return profileOf(&storepb.Profile{Name: "Alice"}, 1500), nil
