@@ -212,6 +212,12 @@ func (s *simulation) unlink(by, d *simDevice) {
 	d.unlinking = s.now()
 	s.must("unlink", func(ctx context.Context) error {
 		err := by.Unlink(ctx, d.number)
+		if err != nil && by == d && d.hasOutdatedVaultKey(ctx) {
+			s.tell("%s cannot save its messages, and discards them", d)
+			if err = d.FlushKeys(ctx); err == nil {
+				err = d.Logout(ctx, client.LogoutOptions{Discard: true})
+			}
+		}
 		if errors.Is(err, client.ErrNotFound) || by == d && (errors.Is(err, client.ErrUnlinked) || errors.Is(err, client.ErrUnauthenticated)) {
 			return nil // an attempt without an answer has succeeded
 		}
@@ -223,6 +229,12 @@ func (s *simulation) unlink(by, d *simDevice) {
 	}
 	d.discard()
 	s.focus = d.user
+}
+
+// hasOutdatedVaultKey reports whether a restore has brought back the key of a vault that the user has replaced.
+func (d *simDevice) hasOutdatedVaultKey(ctx context.Context) bool {
+	var refusal *client.Error
+	return len(d.undone) > 0 && errors.As(d.FlushVault(ctx), &refusal) && refusal.Reason == client.ReasonVaultLocked
 }
 
 // tidyUp ends a user's blocks, and unlinks its lost devices.
