@@ -47,7 +47,7 @@ func TestPeople(t *testing.T) {
 	var mu sync.Mutex
 	counts, passed := tally.Counts{}, 0
 	steps := int(numberFrom(t, "ROOKERY_PEOPLE_STEPS", usualSteps))
-	for _, seed := range seedtest.Seeds(t, count, 1799486029) {
+	for _, seed := range seedtest.Seeds(t, count, 1799486029, 1799486149) {
 		slots <- struct{}{}
 		runs.Go(func() {
 			defer func() { <-slots }()

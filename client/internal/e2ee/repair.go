@@ -82,6 +82,9 @@ func (rp *repairer) failed(e *entry, err error, repair bool) {
 	if siblingsControl && !approved && !withheld { // it may have been the approval
 		rp.account.askForAccountKey()
 	}
+	if withheld && !repair && !approved {
+		rp.checkApproval(in.From)
+	}
 
 	switch {
 	case rp.inbox.read.has(in): // a replay
@@ -93,6 +96,15 @@ func (rp *repairer) failed(e *entry, err error, repair bool) {
 		rp.resync(in.From)
 	default:
 		rp.awaitRepair(e, withheld)
+	}
+}
+
+// checkApproval runs when this device is not approved, and so cannot read the repair that another device has sent.
+// That device may ask for the reports that it has missed before its own approval. A lookup that shows the approval repeats them.
+func (rp *repairer) checkApproval(from Address) {
+	p := rp.directory.peer(from.User)
+	if d, _ := p.device(from.Device); from.User != rp.env.self.User && !p.trusts(d) {
+		rp.directory.devicesChanged(from.User)
 	}
 }
 
