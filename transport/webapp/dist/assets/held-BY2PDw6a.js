@@ -1,0 +1,1 @@
+export{pi as countStored}from"./main-Rg2fS9rq.js";
