@@ -84,6 +84,7 @@ export async function startNode({ args = [], program = binary, ...given }: { arg
   const data = await mkdtemp(join(tmpdir(), "rookery-web-"));
   const [listen, admin] = [given.listen ?? (await freeAddress()), await freeAddress()];
   let child: ChildProcess | undefined;
+  let restoredAt = 0;
   let log = "";
   const killNow = (): void => void child?.kill("SIGKILL");
   const running = (): boolean => child?.exitCode === null && child.signalCode === null;
@@ -107,7 +108,10 @@ export async function startNode({ args = [], program = binary, ...given }: { arg
       return async () => {
         await node.kill();
         await rm(node.data, { recursive: true });
+        // A restore begins an era, and eras are counted in seconds.
+        while (Date.now() < restoredAt + 1000) await sleep(20);
         await promisify(execFile)(program, ["restore", "--from", file, "--data", node.data]);
+        restoredAt = Date.now();
       };
     },
     freeze: () => void child?.kill("SIGSTOP"),
