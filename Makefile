@@ -270,7 +270,7 @@ proto: $(GENERATORS) ## lint the schemas and generate their Go code
 
 .PHONY: docs
 docs: ## write the generated pages of docs/reference: settings, commands, metrics, errors and REST
-	go test ./node/settings ./cmd/rookery ./internal/fault ./sdk/generate/openapi -count=1 -run '^TestDocsAreCurrent$$' -update
+	go test ./node/settings ./cmd/rookery ./internal/domain/fault ./sdk/generate/openapi -count=1 -run '^TestDocsAreCurrent$$' -update
 
 .PHONY: site
 site: ## build the manual as a web site in bin/site (needs Debian's mkdocs and mkdocs-material)

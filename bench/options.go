@@ -17,9 +17,9 @@ import (
 	"github.com/rookery-im/rookery/bench/report"
 	"github.com/rookery-im/rookery/bench/scenario"
 	"github.com/rookery-im/rookery/bench/target"
-	"github.com/rookery-im/rookery/internal/adminkey"
 	"github.com/rookery-im/rookery/internal/plaintext"
 	"github.com/rookery-im/rookery/internal/redact"
+	"github.com/rookery-im/rookery/transport/admin/adminkey"
 )
 
 // tlsScenarios have the flag --tls.

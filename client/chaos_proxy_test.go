@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/waittest"
+	"github.com/rookery-im/rookery/internal/testing/waittest"
 )
 
 // proxy sits between clients and a node, and gives each connection a fault drawn

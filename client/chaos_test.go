@@ -16,7 +16,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/rookery-im/rookery/client"
-	"github.com/rookery-im/rookery/internal/seedtest"
+	"github.com/rookery-im/rookery/internal/testing/seedtest"
 )
 
 // TestChaos has several devices send through a proxy that delays, cuts in the middle of frames,

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/rookery-im/rookery/client"
-	"github.com/rookery-im/rookery/internal/waittest"
+	"github.com/rookery-im/rookery/internal/testing/waittest"
 )
 
 // network is a client's transport, which counts its connections and can lose them all.

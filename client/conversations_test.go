@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/client"
-	"github.com/rookery-im/rookery/internal/waittest"
+	"github.com/rookery-im/rookery/internal/testing/waittest"
 )
 
 func conversationList(t *testing.T, n *node) {

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/client"
-	"github.com/rookery-im/rookery/internal/waittest"
+	"github.com/rookery-im/rookery/internal/testing/waittest"
 )
 
 // secure is an encrypting device that keeps receiving, as encryption requires.

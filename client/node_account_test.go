@@ -16,8 +16,8 @@ import (
 	"testing"
 
 	"github.com/rookery-im/rookery/client"
-	"github.com/rookery-im/rookery/internal/nettest"
-	"github.com/rookery-im/rookery/internal/waittest"
+	"github.com/rookery-im/rookery/internal/testing/nettest"
+	"github.com/rookery-im/rookery/internal/testing/waittest"
 )
 
 func hasReason(t *testing.T, err error, reason string) {

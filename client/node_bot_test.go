@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/client"
-	"github.com/rookery-im/rookery/internal/waittest"
+	"github.com/rookery-im/rookery/internal/testing/waittest"
 )
 
 // deployment is one copy of an echo bot, with an empty store. It never finishes the text "hang".

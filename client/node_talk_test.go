@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/rookery-im/rookery/client"
-	"github.com/rookery-im/rookery/internal/waittest"
+	"github.com/rookery-im/rookery/internal/testing/waittest"
 )
 
 // Every call of the API, against a real node. The subtests share the node, and have their own

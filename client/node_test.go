@@ -19,9 +19,9 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/rookery-im/rookery/client"
-	"github.com/rookery-im/rookery/internal/cheaphash"
-	"github.com/rookery-im/rookery/internal/nettest"
-	"github.com/rookery-im/rookery/internal/waittest"
+	"github.com/rookery-im/rookery/internal/testing/cheaphash"
+	"github.com/rookery-im/rookery/internal/testing/nettest"
+	"github.com/rookery-im/rookery/internal/testing/waittest"
 )
 
 // testTimeout is how long a test waits for what must come.

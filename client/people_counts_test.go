@@ -1,6 +1,6 @@
 package client_test
 
-import "github.com/rookery-im/rookery/internal/tally"
+import "github.com/rookery-im/rookery/internal/testing/tally"
 
 // The checks of TestPeople. A run is judged four times, and a case counts each time that the judge meets it.
 const (

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/rookery-im/rookery/client"
-	"github.com/rookery-im/rookery/internal/tally"
+	"github.com/rookery-im/rookery/internal/testing/tally"
 )
 
 // The simulation checks four promises:

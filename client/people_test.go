@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/client"
-	"github.com/rookery-im/rookery/internal/seedtest"
-	"github.com/rookery-im/rookery/internal/tally"
+	"github.com/rookery-im/rookery/internal/testing/seedtest"
+	"github.com/rookery-im/rookery/internal/testing/tally"
 )
 
 // TestPeople looks for the ordinary situations in which encryption loses or leaks a message. Four

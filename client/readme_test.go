@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"github.com/rookery-im/rookery/client"
-	"github.com/rookery-im/rookery/internal/waittest"
+	"github.com/rookery-im/rookery/internal/testing/waittest"
 )
 
 // A newcomer copies the README's first example, so it must compile and be the encrypted echo bot that the text promises.

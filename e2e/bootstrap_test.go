@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/seedtest"
+	"github.com/rookery-im/rookery/internal/testing/seedtest"
 )
 
 // startExpecting starts n empty nodes that expect three, and does not wait for them.

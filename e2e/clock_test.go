@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/seedtest"
+	"github.com/rookery-im/rookery/internal/testing/seedtest"
 )
 
 // waiting returns the ids of all messages in the device's mailbox, and the last seq.

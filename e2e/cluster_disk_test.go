@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/e2e/faultfs"
-	"github.com/rookery-im/rookery/internal/seedtest"
+	"github.com/rookery-im/rookery/internal/testing/seedtest"
 )
 
 // The disk of one node out of three fails in each possible way. That node reports the failure and

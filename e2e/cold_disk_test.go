@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/e2e/faultfs"
-	"github.com/rookery-im/rookery/internal/seedtest"
+	"github.com/rookery-im/rookery/internal/testing/seedtest"
 )
 
 // While no table can be read, two users whose rows are in memory keep chatting, even through a

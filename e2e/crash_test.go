@@ -21,7 +21,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/e2e/history"
-	"github.com/rookery-im/rookery/internal/seedtest"
+	"github.com/rookery-im/rookery/internal/testing/seedtest"
 )
 
 // kill -9, again and again, while devices send, read, ack, hang up and come

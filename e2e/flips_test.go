@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/e2e/faultfs"
-	"github.com/rookery-im/rookery/internal/seedtest"
+	"github.com/rookery-im/rookery/internal/testing/seedtest"
 )
 
 // Each kind of file has a bit flipped at a random position, or is truncated, emptied or removed.

@@ -19,7 +19,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/seedtest"
+	"github.com/rookery-im/rookery/internal/testing/seedtest"
 )
 
 // The file system really fills up, so that a write to an unbacked mapped page would kill the

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/e2e/faultfs"
-	"github.com/rookery-im/rookery/internal/seedtest"
+	"github.com/rookery-im/rookery/internal/testing/seedtest"
 )
 
 // The power is cut repeatedly while devices send. Unsynced pages, file sizes and names are lost at

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/seedtest"
+	"github.com/rookery-im/rookery/internal/testing/seedtest"
 )
 
 // moveTimeout is how long a node's replicas may take to move to other nodes.

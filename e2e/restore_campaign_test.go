@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/e2e/history"
-	"github.com/rookery-im/rookery/internal/seedtest"
+	"github.com/rookery-im/rookery/internal/testing/seedtest"
 )
 
 // Backups and restores while devices talk, directly and in a group. Some users are away during a

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/waittest"
+	"github.com/rookery-im/rookery/internal/testing/waittest"
 )
 
 // server is the real binary with a data directory of its own. It keeps its

@@ -16,7 +16,7 @@ import (
 	"testing"
 
 	"github.com/rookery-im/rookery/e2e/faultfs"
-	"github.com/rookery-im/rookery/internal/seedtest"
+	"github.com/rookery-im/rookery/internal/testing/seedtest"
 )
 
 // A node flushes its memtable when it stops, and the first sync of the manifest fails. It starts

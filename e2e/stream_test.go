@@ -19,7 +19,7 @@ import (
 
 	"github.com/coder/websocket"
 
-	"github.com/rookery-im/rookery/internal/seedtest"
+	"github.com/rookery-im/rookery/internal/testing/seedtest"
 )
 
 // A client that resumes from its last complete event misses nothing and sees nothing twice,

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/seedtest"
+	"github.com/rookery-im/rookery/internal/testing/seedtest"
 )
 
 // The feature levels from which a release has what the tests below use (docs/upgrading.md).

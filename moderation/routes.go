@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/rookery-im/rookery/internal/ident"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/ident"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
 // unaudited are the routes that the audit log leaves out. It records every other route of the

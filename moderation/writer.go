@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/internal/atomicfile"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )

@@ -3,8 +3,8 @@ package node
 import (
 	"net/http"
 
-	"github.com/rookery-im/rookery/internal/adminkey"
 	"github.com/rookery-im/rookery/transport/admin"
+	"github.com/rookery-im/rookery/transport/admin/adminkey"
 )
 
 // openAdmin puts the token in front of the API, and the page's files in front of both.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/overload"
+	"github.com/rookery-im/rookery/internal/domain/overload"
 	"github.com/rookery-im/rookery/transport/admission"
 )
 

@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 
 	"github.com/rookery-im/rookery/cluster/backup"
-	"github.com/rookery-im/rookery/internal/clock"
+	"github.com/rookery-im/rookery/cluster/clock"
 	"github.com/rookery-im/rookery/node/settings"
 )
 

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/rookery-im/rookery/cluster/control"
-	"github.com/rookery-im/rookery/internal/waittest"
+	"github.com/rookery-im/rookery/internal/testing/waittest"
 	"github.com/rookery-im/rookery/node/settings"
 	"github.com/rookery-im/rookery/persistence/datadir"
 )

@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/waittest"
+	"github.com/rookery-im/rookery/internal/testing/waittest"
 )
 
 func post(t *testing.T, url, token, body string) (int, []byte) {

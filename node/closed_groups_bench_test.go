@@ -13,8 +13,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/nodetest"
 	"github.com/rookery-im/rookery/node"
+	"github.com/rookery-im/rookery/node/nodetest"
 	"github.com/rookery-im/rookery/transport/session"
 )
 

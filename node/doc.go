@@ -34,7 +34,7 @@
 //	servers     http.go, accounts.go, web.go, admin.go; service_parts.go rebuilds what a setting changes
 //
 // ARCHITECTURE.md lists the goroutines, with what each owns. Other goroutines reach a loop through conns.Post,
-// other loops through route.Hub, and other nodes through cluster/mux.
+// other loops through route.Hub, and other nodes through cluster/peer/mux.
 //
 // One round of a loop, in loop.go:
 //

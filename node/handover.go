@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/actors/host"
-	"github.com/rookery-im/rookery/cluster/balance"
+	"github.com/rookery-im/rookery/cluster/placement/balance"
 	"github.com/rookery-im/rookery/cluster/route"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	"github.com/rookery-im/rookery/transport/admin"
 )
 

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/internal/slab"
-	"github.com/rookery-im/rookery/internal/waittest"
+	"github.com/rookery-im/rookery/internal/testing/waittest"
 	"github.com/rookery-im/rookery/transport/session"
 	"github.com/rookery-im/rookery/transport/ws"
 )

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/waittest"
+	"github.com/rookery-im/rookery/internal/testing/waittest"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 

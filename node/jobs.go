@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/status"
-	"github.com/rookery-im/rookery/internal/job"
+	"github.com/rookery-im/rookery/internal/domain/job"
 	"github.com/rookery-im/rookery/moderation/purge"
 	"github.com/rookery-im/rookery/outbound/jobs"
 )

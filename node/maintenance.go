@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/clock"
+	"github.com/rookery-im/rookery/cluster/clock"
 	"github.com/rookery-im/rookery/persistence/datadir"
 	"github.com/rookery-im/rookery/persistence/store"
 )

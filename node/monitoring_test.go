@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/nettest"
+	"github.com/rookery-im/rookery/internal/testing/nettest"
 )
 
 // Other machines reach the metrics address, so it must offer no control over the node.

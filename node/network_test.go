@@ -18,10 +18,10 @@ import (
 	"github.com/rookery-im/rookery/actors/user"
 	"github.com/rookery-im/rookery/cluster/peer"
 	"github.com/rookery-im/rookery/cluster/route"
+	"github.com/rookery-im/rookery/internal/domain/frames"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
-	"github.com/rookery-im/rookery/transport/frames"
 	"github.com/rookery-im/rookery/transport/session"
 )
 

@@ -11,10 +11,10 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/job"
+	"github.com/rookery-im/rookery/internal/domain/job"
 	"github.com/rookery-im/rookery/internal/selfsigned"
-	"github.com/rookery-im/rookery/internal/streak"
-	"github.com/rookery-im/rookery/internal/waittest"
+	"github.com/rookery-im/rookery/internal/testing/waittest"
+	"github.com/rookery-im/rookery/outbound/streak"
 )
 
 // named returns the node's problems and warnings, each on a line such as "warning file: CAUSE".

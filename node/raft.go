@@ -3,7 +3,7 @@ package node
 import (
 	"log/slog"
 
-	"github.com/rookery-im/rookery/cluster/mux"
+	"github.com/rookery-im/rookery/cluster/peer/mux"
 	"github.com/rookery-im/rookery/cluster/route"
 	"github.com/rookery-im/rookery/cluster/shard"
 	"github.com/rookery-im/rookery/cluster/status"

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/agent"
-	"github.com/rookery-im/rookery/internal/nettest"
-	"github.com/rookery-im/rookery/internal/waittest"
+	"github.com/rookery-im/rookery/internal/testing/nettest"
+	"github.com/rookery-im/rookery/internal/testing/waittest"
 	"github.com/rookery-im/rookery/node/settings"
 )
 

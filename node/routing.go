@@ -7,8 +7,8 @@ import (
 	"github.com/rookery-im/rookery/cluster/agent"
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/placement"
-	"github.com/rookery-im/rookery/cluster/request"
 	"github.com/rookery-im/rookery/cluster/route"
+	"github.com/rookery-im/rookery/cluster/route/request"
 	"github.com/rookery-im/rookery/persistence/datadir"
 	"github.com/rookery-im/rookery/transport/session"
 )

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/rookery-im/rookery/cluster/control/service"
 	"github.com/rookery-im/rookery/cluster/status"
-	"github.com/rookery-im/rookery/internal/service"
 	"github.com/rookery-im/rookery/node/settings"
 )
 

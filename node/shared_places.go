@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/backup"
+	"github.com/rookery-im/rookery/cluster/lease"
 	"github.com/rookery-im/rookery/cluster/media"
 	"github.com/rookery-im/rookery/cluster/status"
-	"github.com/rookery-im/rookery/internal/lease"
 	"github.com/rookery-im/rookery/internal/reread"
 	"github.com/rookery-im/rookery/node/settings"
 	"github.com/rookery-im/rookery/persistence/datadir"

@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/agent"
+	"github.com/rookery-im/rookery/cluster/clock"
 	"github.com/rookery-im/rookery/cluster/route"
-	"github.com/rookery-im/rookery/internal/clock"
+	"github.com/rookery-im/rookery/internal/domain/frames"
 	"github.com/rookery-im/rookery/transport/conns"
 	"github.com/rookery-im/rookery/transport/events"
-	"github.com/rookery-im/rookery/transport/frames"
 	"github.com/rookery-im/rookery/transport/session"
 	"github.com/rookery-im/rookery/transport/ws"
 )

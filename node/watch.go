@@ -8,8 +8,8 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/status"
 	"github.com/rookery-im/rookery/internal/reread"
-	"github.com/rookery-im/rookery/internal/signing"
 	"github.com/rookery-im/rookery/node/settings"
+	"github.com/rookery-im/rookery/outbound/signing"
 	"github.com/rookery-im/rookery/transport/conns"
 )
 

@@ -44,9 +44,9 @@ import (
 	"github.com/rookery-im/rookery/actors/user/directory"
 	"github.com/rookery-im/rookery/actors/user/pushtoken"
 	"github.com/rookery-im/rookery/actors/user/vault"
-	"github.com/rookery-im/rookery/internal/feature"
-	"github.com/rookery-im/rookery/internal/ident"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/feature"
+	"github.com/rookery-im/rookery/internal/domain/ident"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )

@@ -10,7 +10,7 @@ import (
 	"github.com/rookery-im/rookery/actors/group/branch"
 	"github.com/rookery-im/rookery/actors/group/core"
 	"github.com/rookery-im/rookery/actors/group/grouplog"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/rookery-im/rookery/actors/group/core"
 	"github.com/rookery-im/rookery/actors/group/grouplog"
 	"github.com/rookery-im/rookery/actors/history"
-	"github.com/rookery-im/rookery/internal/hook"
+	"github.com/rookery-im/rookery/internal/domain/hook"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )

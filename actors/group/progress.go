@@ -8,8 +8,8 @@ import (
 	"github.com/rookery-im/rookery/actors/group/branch"
 	"github.com/rookery-im/rookery/actors/group/core"
 	"github.com/rookery-im/rookery/actors/ranges"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	"github.com/rookery-im/rookery/internal/invariant"
-	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )

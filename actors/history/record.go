@@ -8,7 +8,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protojson"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	contentpb "github.com/rookery-im/rookery/proto/rookery/content/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"

@@ -9,7 +9,7 @@ import (
 	"github.com/rookery-im/rookery/actors/host/internal/outbox"
 	"github.com/rookery-im/rookery/actors/host/internal/patience"
 	"github.com/rookery-im/rookery/actors/host/internal/runner"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 

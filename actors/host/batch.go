@@ -11,10 +11,10 @@ import (
 	"github.com/rookery-im/rookery/actors/host/internal/buffers"
 	"github.com/rookery-im/rookery/actors/host/internal/notices"
 	"github.com/rookery-im/rookery/actors/host/internal/patience"
+	"github.com/rookery-im/rookery/internal/domain/job"
+	"github.com/rookery-im/rookery/internal/domain/limits"
+	"github.com/rookery-im/rookery/internal/domain/observe"
 	"github.com/rookery-im/rookery/internal/invariant"
-	"github.com/rookery-im/rookery/internal/job"
-	"github.com/rookery-im/rookery/internal/limits"
-	"github.com/rookery-im/rookery/internal/observe"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/actors/host/internal/notices"
-	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/overload"
+	"github.com/rookery-im/rookery/internal/domain/fault"
+	"github.com/rookery-im/rookery/internal/domain/overload"
 )
 
 // batcher moves a shard's batches through Raft, one at a time. The open batch

@@ -6,7 +6,7 @@ import (
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/host/internal/fifo"
 	"github.com/rookery-im/rookery/actors/host/internal/patience"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
 // broadcasts gives one input to many actors of the shard, a few in each round, so that a

@@ -7,8 +7,8 @@ import (
 	"github.com/rookery-im/rookery/actors/dedup"
 	"github.com/rookery-im/rookery/actors/host/internal/millis"
 	"github.com/rookery-im/rookery/actors/host/internal/patience"
-	"github.com/rookery-im/rookery/internal/job"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/job"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 

@@ -3,7 +3,7 @@ package host
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/rookery-im/rookery/internal/job"
+	"github.com/rookery-im/rookery/internal/domain/job"
 )
 
 // Metrics covers all shards of a node.

@@ -10,8 +10,8 @@ import (
 	"github.com/rookery-im/rookery/actors/host/internal/notices"
 	"github.com/rookery-im/rookery/actors/host/internal/patience"
 	"github.com/rookery-im/rookery/actors/internal/guard"
-	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/fault"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 

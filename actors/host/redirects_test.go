@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/rookery-im/rookery/actors/host/internal/millis"
 	"github.com/rookery-im/rookery/actors/host/internal/outbox"
 	"github.com/rookery-im/rookery/actors/host/internal/patience"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )

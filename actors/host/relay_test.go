@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/actors/host/internal/outbox"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/rookery-im/rookery/actors/group"
 	"github.com/rookery-im/rookery/actors/internal/oldrows"
-	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/domain/fault"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"

@@ -3,8 +3,8 @@ package host
 import (
 	"github.com/rookery-im/rookery/actors/host/internal/actorrows"
 	"github.com/rookery-im/rookery/actors/host/internal/millis"
-	"github.com/rookery-im/rookery/internal/feature"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/feature"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )

@@ -8,7 +8,7 @@ import (
 	"github.com/rookery-im/rookery/actors/host/internal/actorrows"
 	"github.com/rookery-im/rookery/actors/host/internal/notices"
 	"github.com/rookery-im/rookery/actors/internal/guard"
-	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/domain/fault"
 	"github.com/rookery-im/rookery/internal/invariant"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )

@@ -5,7 +5,7 @@ import (
 
 	"github.com/rookery-im/rookery/actors/host/internal/fifo"
 	"github.com/rookery-im/rookery/actors/host/internal/notices"
-	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/domain/fault"
 )
 
 // A node can have a million active actors, and lose all its shards in one round. But a lost batch or term concerns

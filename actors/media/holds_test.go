@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/domain/ident"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/rookery-im/rookery/actors/group/branch"
-	"github.com/rookery-im/rookery/internal/job"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/job"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )

@@ -25,7 +25,7 @@ import (
 	"github.com/rookery-im/rookery/actors/group"
 	"github.com/rookery-im/rookery/actors/group/branch"
 	"github.com/rookery-im/rookery/actors/host"
-	"github.com/rookery-im/rookery/internal/job"
+	"github.com/rookery-im/rookery/internal/domain/job"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )

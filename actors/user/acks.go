@@ -3,8 +3,8 @@ package user
 import (
 	"slices"
 
-	"github.com/rookery-im/rookery/internal/hook"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/hook"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 

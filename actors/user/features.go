@@ -15,7 +15,7 @@ import (
 	"github.com/rookery-im/rookery/actors/user/statuses"
 	"github.com/rookery-im/rookery/actors/user/table"
 	"github.com/rookery-im/rookery/actors/user/vault"
-	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/domain/fault"
 	"github.com/rookery-im/rookery/internal/invariant"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"

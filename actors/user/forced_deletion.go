@@ -8,7 +8,7 @@ import (
 	"github.com/rookery-im/rookery/actors/ranges"
 	"github.com/rookery-im/rookery/actors/user/pushtoken"
 	"github.com/rookery-im/rookery/actors/user/table"
-	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/domain/ident"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"

@@ -5,7 +5,7 @@ import (
 
 	"github.com/rookery-im/rookery/actors/user/pushtoken"
 	"github.com/rookery-im/rookery/actors/user/table"
-	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/domain/fault"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/rookery-im/rookery/actors/actor"
-	"github.com/rookery-im/rookery/internal/feature"
-	"github.com/rookery-im/rookery/internal/hook"
+	"github.com/rookery-im/rookery/internal/domain/feature"
+	"github.com/rookery-im/rookery/internal/domain/hook"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 

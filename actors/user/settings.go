@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
 // Settings apply to all users.

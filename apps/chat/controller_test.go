@@ -13,9 +13,9 @@ import (
 	"github.com/rookery-im/rookery/apps/chat/history"
 	"github.com/rookery-im/rookery/apps/chat/talk"
 	"github.com/rookery-im/rookery/client"
-	"github.com/rookery-im/rookery/internal/nodetest"
-	"github.com/rookery-im/rookery/internal/waittest"
+	"github.com/rookery-im/rookery/internal/testing/waittest"
 	"github.com/rookery-im/rookery/node"
+	"github.com/rookery-im/rookery/node/nodetest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

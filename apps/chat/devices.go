@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/rookery-im/rookery/client"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
 // openReplacing opens the client. If the user is at the limit of devices, it makes room

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/client"
-	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/domain/fault"
 )
 
 // The chat reads a ban's end from the server's text, so the two must agree.

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/limits"
-	"github.com/rookery-im/rookery/internal/observe"
+	"github.com/rookery-im/rookery/internal/domain/limits"
+	"github.com/rookery-im/rookery/internal/domain/observe"
 	"github.com/rookery-im/rookery/internal/plaintext"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/agent"
-	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/domain/ident"
 	"github.com/rookery-im/rookery/internal/plaintext"
 )
 

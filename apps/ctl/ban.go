@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/node/settings"
-	"github.com/rookery-im/rookery/transport/admin"
+	"github.com/rookery-im/rookery/transport/directory"
 )
 
 // banUntil runs `user ban --until`. path is the user's.
@@ -20,7 +20,7 @@ func (c *call) banUntil(ctx context.Context, id, path string) error {
 		return err
 	}
 
-	var u admin.UserDetails
+	var u directory.UserDetails
 	if err := c.send(ctx, http.MethodGet, path, nil, &u); err != nil {
 		return fmt.Errorf("user %s is banned, but the end of the ban could not be read: %w", id, err)
 	}
@@ -32,7 +32,7 @@ func (c *call) banUntil(ctx context.Context, id, path string) error {
 	return nil
 }
 
-func banOf(u admin.User) string {
+func banOf(u directory.User) string {
 	if u.BannedUntil.IsZero() {
 		return yes(u.Banned)
 	}

@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/adminkey"
 	"github.com/rookery-im/rookery/internal/plaintext"
 	"github.com/rookery-im/rookery/transport/admin"
+	"github.com/rookery-im/rookery/transport/admin/adminkey"
 )
 
 // errTLS means that the two ends disagree about TLS, which waiting does not change.

@@ -19,9 +19,9 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/rookery-im/rookery/internal/adminkey"
 	"github.com/rookery-im/rookery/internal/plaintext"
 	"github.com/rookery-im/rookery/node/settings"
+	"github.com/rookery-im/rookery/transport/admin/adminkey"
 )
 
 // ErrUsage means that the arguments are invalid.

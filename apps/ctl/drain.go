@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
 // awaitSafeStop waits until no Raft group needs this node for its majority. It soon gives up on a

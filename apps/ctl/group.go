@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/domain/ident"
 )
 
 // deleteGroup runs `rookery ctl group delete`.

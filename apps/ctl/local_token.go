@@ -5,9 +5,9 @@ import (
 	"net/http"
 	"os"
 
-	"github.com/rookery-im/rookery/internal/adminkey"
 	"github.com/rookery-im/rookery/internal/plaintext"
 	"github.com/rookery-im/rookery/node/settings"
+	"github.com/rookery-im/rookery/transport/admin/adminkey"
 )
 
 // withLocalToken adds the token from the node's data directory, if there is such a token, to a request that has none.

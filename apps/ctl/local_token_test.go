@@ -8,8 +8,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/adminkey"
 	"github.com/rookery-im/rookery/transport/admin"
+	"github.com/rookery-im/rookery/transport/admin/adminkey"
 )
 
 // A script may call a node that listens already, and has yet to replace the token of its last run.

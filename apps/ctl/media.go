@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"github.com/rookery-im/rookery/cluster/status"
-	"github.com/rookery-im/rookery/internal/ident"
-	"github.com/rookery-im/rookery/internal/takedown"
+	"github.com/rookery-im/rookery/internal/domain/ident"
+	"github.com/rookery-im/rookery/internal/domain/takedown"
 )
 
 // showMedia prints the nodes' media files, if there are any.

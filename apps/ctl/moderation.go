@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	"github.com/rookery-im/rookery/internal/plaintext"
 	"github.com/rookery-im/rookery/transport/admin"
 )

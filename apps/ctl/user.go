@@ -14,8 +14,8 @@ import (
 	"time"
 	"unicode/utf16"
 
-	"github.com/rookery-im/rookery/internal/ident"
-	"github.com/rookery-im/rookery/transport/admin"
+	"github.com/rookery-im/rookery/internal/domain/ident"
+	"github.com/rookery-im/rookery/transport/directory"
 )
 
 // userChange is a command of `rookery ctl user` that changes an account.
@@ -96,15 +96,15 @@ func (c *call) user(ctx context.Context, words []string) error {
 }
 
 func (c *call) listUsers(ctx context.Context) error {
-	users := []admin.User{}
-	for page := (admin.UserPage{}); !page.End; {
-		path := fmt.Sprintf("/v1/users?limit=%d&after=%s", admin.UserPageMax, url.QueryEscape(page.Next))
+	users := []directory.User{}
+	for page := (directory.UserPage{}); !page.End; {
+		path := fmt.Sprintf("/v1/users?limit=%d&after=%s", directory.UserPageMax, url.QueryEscape(page.Next))
 		if err := c.send(ctx, http.MethodGet, path, nil, &page); err != nil {
 			return err
 		}
 		users = append(users, page.Users...)
 	}
-	slices.SortFunc(users, func(a, b admin.User) int {
+	slices.SortFunc(users, func(a, b directory.User) int {
 		return cmp.Or(strings.Compare(ident.FoldUser(a.User), ident.FoldUser(b.User)), strings.Compare(a.User, b.User))
 	})
 	if c.json {
@@ -120,7 +120,7 @@ func (c *call) listUsers(ctx context.Context) error {
 }
 
 func (c *call) showUser(ctx context.Context, path string) error {
-	var u admin.UserDetails
+	var u directory.UserDetails
 	if err := c.send(ctx, http.MethodGet, path, nil, &u); err != nil {
 		return err
 	}

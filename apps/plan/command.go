@@ -12,8 +12,8 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	"github.com/rookery-im/rookery/internal/flaghelp"
-	"github.com/rookery-im/rookery/internal/limits"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"context"
 	"strings"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
 const (

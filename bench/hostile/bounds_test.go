@@ -5,7 +5,7 @@ package hostile
 import (
 	"time"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
 const usual = 4 * time.Second

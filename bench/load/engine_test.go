@@ -15,7 +15,7 @@ import (
 	"github.com/rookery-im/rookery/bench/load/endpoint"
 	"github.com/rookery-im/rookery/bench/load/ledger"
 	"github.com/rookery-im/rookery/bench/load/wire"
-	"github.com/rookery-im/rookery/internal/waittest"
+	"github.com/rookery-im/rookery/internal/testing/waittest"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	"github.com/rookery-im/rookery/transport/poll"
 )

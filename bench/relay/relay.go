@@ -11,10 +11,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/frames"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
-	"github.com/rookery-im/rookery/transport/frames"
 	"github.com/rookery-im/rookery/transport/poll"
 	"github.com/rookery-im/rookery/transport/ws"
 )

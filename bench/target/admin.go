@@ -16,7 +16,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/rookery-im/rookery/internal/adminkey"
+	"github.com/rookery-im/rookery/transport/admin/adminkey"
 )
 
 // Admin talks to a node's admin address.

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/bench/machine"
-	"github.com/rookery-im/rookery/internal/adminkey"
-	"github.com/rookery-im/rookery/internal/nettest"
+	"github.com/rookery-im/rookery/internal/testing/nettest"
+	"github.com/rookery-im/rookery/transport/admin/adminkey"
 )
 
 func TestMetrics(t *testing.T) {

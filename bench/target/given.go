@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/bench/machine"
-	"github.com/rookery-im/rookery/internal/adminkey"
+	"github.com/rookery-im/rookery/transport/admin/adminkey"
 )
 
 // Given attaches to running nodes by their admin addresses. A pid other than 0 is that of the

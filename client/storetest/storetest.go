@@ -19,7 +19,7 @@ import (
 	"testing"
 
 	"github.com/rookery-im/rookery/client"
-	"github.com/rookery-im/rookery/internal/seedtest"
+	"github.com/rookery-im/rookery/internal/testing/seedtest"
 )
 
 // Opener opens one and the same store, again after each Close.

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/rookery-im/rookery/cluster/bootstrap"
+	"github.com/rookery-im/rookery/cluster/agent/internal/bootstrap"
 	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/cluster/control/metarpc"
 	"github.com/rookery-im/rookery/cluster/membership"
-	"github.com/rookery-im/rookery/cluster/metarpc"
 	"github.com/rookery-im/rookery/cluster/status"
 )
 

@@ -6,7 +6,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/rookery-im/rookery/cluster/control"
-	"github.com/rookery-im/rookery/cluster/metarpc"
+	"github.com/rookery-im/rookery/cluster/control/metarpc"
 	"github.com/rookery-im/rookery/cluster/status"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/rookery-im/rookery/cluster/metarpc"
+	"github.com/rookery-im/rookery/cluster/control/metarpc"
 	"github.com/rookery-im/rookery/cluster/peer"
 )
 

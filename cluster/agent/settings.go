@@ -11,7 +11,7 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/upgrade"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 

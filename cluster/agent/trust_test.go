@@ -8,7 +8,7 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/upgrade"
-	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/domain/feature"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 

@@ -17,7 +17,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/domain/ident"
 	"github.com/rookery-im/rookery/internal/plaintext"
 )
 

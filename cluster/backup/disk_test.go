@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/waittest"
+	"github.com/rookery-im/rookery/internal/testing/waittest"
 )
 
 // The lease checks the directory every few seconds, also while its file system hangs.

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/domain/ident"
 )
 
 const folderTime = "20060102T150405Z"

@@ -11,8 +11,8 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/rookery-im/rookery/internal/feature"
-	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/domain/feature"
+	"github.com/rookery-im/rookery/internal/domain/ident"
 )
 
 // A record is its kind (1 byte), the length of its body (4), the body, and a CRC-32C of all

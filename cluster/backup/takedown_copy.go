@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/lease"
-	"github.com/rookery-im/rookery/internal/limits"
-	"github.com/rookery-im/rookery/internal/takedown"
+	"github.com/rookery-im/rookery/cluster/lease"
+	"github.com/rookery-im/rookery/internal/domain/limits"
+	"github.com/rookery-im/rookery/internal/domain/takedown"
 )
 
 // A node looks for new takedowns every listPoll, in case it has missed a StoreTakedowns. It writes an

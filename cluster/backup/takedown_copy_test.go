@@ -12,8 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/limits"
-	"github.com/rookery-im/rookery/internal/takedown"
+	"github.com/rookery-im/rookery/internal/domain/limits"
+	"github.com/rookery-im/rookery/internal/domain/takedown"
 )
 
 // listScene is a journal with count takedowns, and a destination whose writes take a delay.

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/takedown"
+	"github.com/rookery-im/rookery/internal/domain/takedown"
 )
 
 func (c *fakeCluster) ReadTakedowns(context.Context, *takedown.List, uint64) (uint64, error) {

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/feature"
-	"github.com/rookery-im/rookery/internal/limits"
-	"github.com/rookery-im/rookery/internal/service"
+	"github.com/rookery-im/rookery/cluster/control/service"
+	"github.com/rookery-im/rookery/internal/domain/feature"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/domain/feature"
 )
 
 func (n *node) raise(level feature.Level, dryRun bool, members ...int) error {

@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/service"
+	"github.com/rookery-im/rookery/cluster/control/service"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 

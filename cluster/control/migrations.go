@@ -3,7 +3,7 @@ package control
 import (
 	"google.golang.org/protobuf/proto"
 
-	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/domain/feature"
 )
 
 // migration rewrites the meta group's rows of the previous level for its own.

@@ -9,8 +9,8 @@ import (
 	"os"
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/feature"
-	"github.com/rookery-im/rookery/internal/service"
+	"github.com/rookery-im/rookery/cluster/control/service"
+	"github.com/rookery-im/rookery/internal/domain/feature"
 )
 
 // A level without a row would make the leader panic when an operator finalizes.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/service"
+	"github.com/rookery-im/rookery/cluster/control/service"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 

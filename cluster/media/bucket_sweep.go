@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/control"
-	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/domain/ident"
 	"github.com/rookery-im/rookery/persistence/files"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"

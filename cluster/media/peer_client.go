@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	"github.com/rookery-im/rookery/persistence/files"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )

@@ -3,8 +3,8 @@ package media
 import (
 	"context"
 
-	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/fault"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )

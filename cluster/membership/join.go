@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
 // Join dials the absent seeds and lost members, all at once, and returns how many

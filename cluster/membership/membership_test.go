@@ -10,7 +10,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/rookery-im/rookery/internal/nettest"
+	"github.com/rookery-im/rookery/internal/testing/nettest"
 )
 
 // A probe that is under way at Shutdown ends by its own timeout, which memberlist

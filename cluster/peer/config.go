@@ -10,8 +10,8 @@ import (
 	"net"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/feature"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/feature"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
 // Version is the link protocol's version. A node with another one is refused.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/waittest"
+	"github.com/rookery-im/rookery/internal/testing/waittest"
 )
 
 // An on-demand link closes its stream when it is unused, and continues in order afterwards.

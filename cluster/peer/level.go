@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/domain/feature"
 	peerpb "github.com/rookery-im/rookery/proto/rookery/peer/v1"
 )
 

@@ -22,7 +22,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/rookery-im/rookery/internal/seedtest"
+	"github.com/rookery-im/rookery/internal/testing/seedtest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

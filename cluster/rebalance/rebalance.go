@@ -9,10 +9,10 @@ import (
 	"log/slog"
 	"slices"
 
-	"github.com/rookery-im/rookery/cluster/balance"
 	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/cluster/placement/balance"
 	"github.com/rookery-im/rookery/cluster/shard"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
 // Rebalancer belongs to the loop. Its state is only a cache: a group's next leader

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/agent"
-	"github.com/rookery-im/rookery/internal/clock"
+	"github.com/rookery-im/rookery/cluster/clock"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 

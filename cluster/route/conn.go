@@ -3,7 +3,7 @@ package route
 import (
 	"fmt"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
 // Conn identifies a connection, an event stream or a REST request across the

@@ -8,8 +8,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/rookery-im/rookery/cluster/balance"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/cluster/placement/balance"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	wirepb "github.com/rookery-im/rookery/proto/rookery/wire/v1"
 )

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/overload"
+	"github.com/rookery-im/rookery/internal/domain/overload"
 	wirepb "github.com/rookery-im/rookery/proto/rookery/wire/v1"
 )
 

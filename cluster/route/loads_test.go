@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/overload"
+	"github.com/rookery-im/rookery/internal/domain/overload"
 	wirepb "github.com/rookery-im/rookery/proto/rookery/wire/v1"
 )
 

@@ -1,6 +1,6 @@
 package route
 
-import "github.com/rookery-im/rookery/cluster/mux"
+import "github.com/rookery-im/rookery/cluster/peer/mux"
 
 var muxKinds = [...]mux.Kind{KindRequests: mux.Requests, KindDeliveries: mux.Deliveries, KindRelay: mux.Relay, KindHeartbeat: mux.Heartbeat, KindHeartbeatIdle: mux.HeartbeatIdle}
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	wirepb "github.com/rookery-im/rookery/proto/rookery/wire/v1"
 )
 

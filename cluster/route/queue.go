@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	"github.com/rookery-im/rookery/internal/invariant"
-	"github.com/rookery-im/rookery/internal/limits"
 	wirepb "github.com/rookery-im/rookery/proto/rookery/wire/v1"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rookery-im/rookery/cluster/balance"
-	"github.com/rookery-im/rookery/internal/seedtest"
+	"github.com/rookery-im/rookery/cluster/placement/balance"
+	"github.com/rookery-im/rookery/internal/testing/seedtest"
 )
 
 // on returns a cluster of the nodes a to d, with voters on the first of them.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/rookery-im/rookery/cluster/balance"
+	"github.com/rookery-im/rookery/cluster/placement/balance"
 )
 
 // step takes the group one step towards the wanted nodes, as its leader's node does.

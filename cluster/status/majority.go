@@ -7,7 +7,7 @@ import (
 )
 
 // electorate holds a Raft group's old voters and its new voters, and the group needs a majority of
-// each list. The lists differ only during a swap (cluster/balance).
+// each list. The lists differ only during a swap (cluster/placement/balance).
 type electorate[Voter any] struct{ before, after []Voter }
 
 func (e *electorate[Voter]) add(v Voter, incoming, outgoing bool) {

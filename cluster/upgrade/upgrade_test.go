@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/control"
-	"github.com/rookery-im/rookery/cluster/metarpc"
-	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/cluster/control/metarpc"
+	"github.com/rookery-im/rookery/internal/domain/feature"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 

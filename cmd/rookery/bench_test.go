@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/rookery-im/rookery/bench/report"
-	"github.com/rookery-im/rookery/internal/cheaphash"
+	"github.com/rookery-im/rookery/internal/testing/cheaphash"
 	"github.com/rookery-im/rookery/transport/poll"
 )
 

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/nettest"
+	"github.com/rookery-im/rookery/internal/testing/nettest"
 	"github.com/rookery-im/rookery/node/settings"
 )
 

@@ -10,7 +10,7 @@ import (
 	"text/template"
 
 	"github.com/rookery-im/rookery/bench/scenario"
-	"github.com/rookery-im/rookery/internal/doctest"
+	"github.com/rookery-im/rookery/internal/testing/doctest"
 )
 
 // The pages must match the binary, because people read them before they have one.

@@ -20,7 +20,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/rookery-im/rookery/internal/waittest"
+	"github.com/rookery-im/rookery/internal/testing/waittest"
 	"github.com/rookery-im/rookery/node"
 	"github.com/rookery-im/rookery/node/settings"
 )

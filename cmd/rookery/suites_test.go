@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"github.com/rookery-im/rookery/bench/target"
-	"github.com/rookery-im/rookery/internal/nodetest"
 	"github.com/rookery-im/rookery/internal/selfsigned"
 	"github.com/rookery-im/rookery/node"
+	"github.com/rookery-im/rookery/node/nodetest"
 )
 
 func negotiatedSuite(t *testing.T, address string) string {

@@ -10,10 +10,10 @@ import (
 	"testing"
 
 	"github.com/rookery-im/rookery/cluster/status"
-	"github.com/rookery-im/rookery/internal/nettest"
-	"github.com/rookery-im/rookery/internal/nodetest"
-	"github.com/rookery-im/rookery/internal/waittest"
+	"github.com/rookery-im/rookery/internal/testing/nettest"
+	"github.com/rookery-im/rookery/internal/testing/waittest"
 	"github.com/rookery-im/rookery/node"
+	"github.com/rookery-im/rookery/node/nodetest"
 	"github.com/rookery-im/rookery/persistence/datadir"
 )
 

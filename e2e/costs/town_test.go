@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/bench/load/wire"
+	"github.com/rookery-im/rookery/internal/domain/frames"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
-	"github.com/rookery-im/rookery/transport/frames"
 	"github.com/rookery-im/rookery/transport/session"
 )
 

@@ -17,8 +17,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/nodetest"
 	"github.com/rookery-im/rookery/node"
+	"github.com/rookery-im/rookery/node/nodetest"
 )
 
 // century is the life of the fixtures' messages and token. The clock check cannot

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/waittest"
+	"github.com/rookery-im/rookery/internal/testing/waittest"
 )
 
 // The node finds the two events, and the erasure that its next pass applies to the first.

@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/waittest"
+	"github.com/rookery-im/rookery/internal/testing/waittest"
 )
 
 // Each channel has a former subscriber, and has removed eight of its nine posts. The one in the log

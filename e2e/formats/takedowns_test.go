@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/apps/ctl"
-	"github.com/rookery-im/rookery/internal/takedown"
+	"github.com/rookery-im/rookery/internal/domain/takedown"
 	"github.com/rookery-im/rookery/node/restore"
 )
 

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/rookery-im/rookery/internal/tally"
+	"github.com/rookery-im/rookery/internal/testing/tally"
 )
 
 // Check reads the next events. It returns every violation so far that no later event can undo.

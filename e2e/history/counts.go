@@ -1,6 +1,6 @@
 package history
 
-import "github.com/rookery-im/rookery/internal/tally"
+import "github.com/rookery-im/rookery/internal/testing/tally"
 
 // The checks that are counted. The comment of the package says what each covers.
 const (

@@ -1,6 +1,6 @@
 package history
 
-import "github.com/rookery-im/rookery/internal/tally"
+import "github.com/rookery-im/rookery/internal/testing/tally"
 
 // AllowDrops is for histories in which mailboxes may reach their quota. A device may then
 // lack entries that another device of its user has acked, but no more than it is told of.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/rookery-im/rookery/internal/tally"
+	"github.com/rookery-im/rookery/internal/testing/tally"
 )
 
 // IsGroup reports whether the name of a conversation is that of a group.

@@ -1,6 +1,6 @@
 package history
 
-import "github.com/rookery-im/rookery/internal/tally"
+import "github.com/rookery-im/rookery/internal/testing/tally"
 
 // Kept is a message in a page of the server's history.
 type Kept struct {

@@ -1,6 +1,6 @@
 package history
 
-import "github.com/rookery-im/rookery/internal/tally"
+import "github.com/rookery-im/rookery/internal/testing/tally"
 
 // maxAhead is how many milliseconds a time may be ahead of an actor's clock. An actor ignores a later one.
 // Sessions and actors remember only their highest time, so the lower ones are lost with it.

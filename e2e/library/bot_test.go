@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/waittest"
+	"github.com/rookery-im/rookery/internal/testing/waittest"
 )
 
 // An encrypted bot finishes its conversations in any order, and repeats neither a finished message nor a reply.

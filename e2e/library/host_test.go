@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/nodetest"
+	"github.com/rookery-im/rookery/node/nodetest"
 	"github.com/rookery-im/rookery/sdk/bridge"
 )
 

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/nettest"
-	"github.com/rookery-im/rookery/internal/waittest"
+	"github.com/rookery-im/rookery/internal/testing/nettest"
+	"github.com/rookery-im/rookery/internal/testing/waittest"
 )
 
 // Closing takes back no send and changes no order, and only an ack takes an event.

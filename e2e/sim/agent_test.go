@@ -10,14 +10,14 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/rookery-im/rookery/cluster/control"
-	"github.com/rookery-im/rookery/cluster/metarpc"
+	"github.com/rookery-im/rookery/cluster/control/metarpc"
 	"github.com/rookery-im/rookery/cluster/placement"
 	"github.com/rookery-im/rookery/cluster/shard"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
 // agent is a node's membership in its cluster, for one incarnation. It stands in for
-// cluster/agent, and uses the real cluster/metarpc.
+// cluster/agent, and uses the real cluster/control/metarpc.
 type agent struct {
 	node          *node
 	metarpc       *metarpc.Client

@@ -7,7 +7,7 @@ import (
 	"testing/cryptotest"
 
 	"github.com/rookery-im/rookery/e2e/history"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )

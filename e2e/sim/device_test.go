@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/rookery-im/rookery/e2e/history"
-	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/domain/fault"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 )
 

@@ -8,10 +8,10 @@ import (
 	"testing"
 	"testing/cryptotest"
 
-	"github.com/rookery-im/rookery/cluster/balance"
+	"github.com/rookery-im/rookery/cluster/placement/balance"
 	"github.com/rookery-im/rookery/cluster/rebalance"
 	"github.com/rookery-im/rookery/cluster/route"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
 // Nodes drain, and then restart or serve again, while others crash and replicas move.

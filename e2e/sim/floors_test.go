@@ -2,7 +2,7 @@ package sim
 
 import (
 	"github.com/rookery-im/rookery/e2e/history"
-	"github.com/rookery-im/rookery/internal/tally"
+	"github.com/rookery-im/rookery/internal/testing/tally"
 )
 
 // fanOutEnds is the check of awaitFanout.

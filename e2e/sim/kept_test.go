@@ -7,8 +7,8 @@ import (
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/e2e/history"
-	"github.com/rookery-im/rookery/internal/ident"
-	"github.com/rookery-im/rookery/internal/tally"
+	"github.com/rookery-im/rookery/internal/domain/ident"
+	"github.com/rookery-im/rookery/internal/testing/tally"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 

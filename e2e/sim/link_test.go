@@ -7,11 +7,11 @@ import (
 	"testing"
 	"testing/cryptotest"
 
-	"github.com/rookery-im/rookery/cluster/balance"
 	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/cluster/placement/balance"
 	"github.com/rookery-im/rookery/cluster/route"
 	"github.com/rookery-im/rookery/e2e/history"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
 // The story of a broken link, from the moment of the cut.

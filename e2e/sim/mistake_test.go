@@ -9,11 +9,11 @@ import (
 	"testing/cryptotest"
 	"time"
 
+	"github.com/rookery-im/rookery/cluster/clock"
 	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/cluster/control/service"
 	"github.com/rookery-im/rookery/cluster/route"
-	"github.com/rookery-im/rookery/internal/clock"
-	"github.com/rookery-im/rookery/internal/limits"
-	"github.com/rookery-im/rookery/internal/service"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
 // mistaken is the number of the node whose clock and limits are wrong.

@@ -10,11 +10,11 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/rookery-im/rookery/actors/host"
+	"github.com/rookery-im/rookery/cluster/clock"
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/placement"
 	"github.com/rookery-im/rookery/cluster/rebalance"
 	"github.com/rookery-im/rookery/cluster/shard"
-	"github.com/rookery-im/rookery/internal/clock"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	"github.com/rookery-im/rookery/persistence/raftlog"
 	"github.com/rookery-im/rookery/persistence/raftlog/faultdisk"

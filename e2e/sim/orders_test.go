@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/control"
-	"github.com/rookery-im/rookery/cluster/metarpc"
+	"github.com/rookery-im/rookery/cluster/control/metarpc"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 

@@ -13,8 +13,8 @@ import (
 	"testing/cryptotest"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/seedtest"
-	"github.com/rookery-im/rookery/internal/tally"
+	"github.com/rookery-im/rookery/internal/testing/seedtest"
+	"github.com/rookery-im/rookery/internal/testing/tally"
 )
 
 func TestMain(m *testing.M) {

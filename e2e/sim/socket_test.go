@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rookery-im/rookery/transport/frames"
+	"github.com/rookery-im/rookery/internal/domain/frames"
 	"github.com/rookery-im/rookery/transport/session"
 )
 

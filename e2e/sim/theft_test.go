@@ -7,7 +7,7 @@ import (
 	"testing/cryptotest"
 
 	"github.com/rookery-im/rookery/e2e/history"
-	"github.com/rookery-im/rookery/internal/tally"
+	"github.com/rookery-im/rookery/internal/testing/tally"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 

@@ -28,7 +28,7 @@ func TestBansFire(t *testing.T) {
 		{"the binary knows everything", "node/a.go", `import "` + module + `/actors/user"`, ""},
 		{"a core knows its shell", "actors/user/a.go", `import "` + module + `/actors/host"`, "pure core"},
 		{"a shell knows its core", "actors/host/a.go", `import "` + module + `/actors/user"`, ""},
-		{"a leaf with behaviour", "internal/limits/a.go", `import "` + module + `/transport/ws"`, "leaves"},
+		{"a leaf with behaviour", "internal/domain/limits/a.go", `import "` + module + `/transport/ws"`, "leaves"},
 		{"the SDK pulls in internals", "client/a.go", `import "` + module + `/internal/limits"`, "strangers"},
 		{"an unlisted folder", "plugins/a.go", `import "` + module + `/proto/rookery/client/v1"`, "no row"},
 

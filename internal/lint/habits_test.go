@@ -28,8 +28,8 @@ var banned = []struct {
 		return under(s.dir, "persistence/store") && s.dir != "persistence/store/internal/unofficial" && isLibrary(s)
 	}, "only internal/unofficial reads Badger's private fields, because it checks the version first"},
 	{"unsafe", func(s *source) bool {
-		return !under(s.dir, "transport", "persistence", "internal/simsock") && isLibrary(s) && s.path != "cmd/rookery/suites.go"
-	}, "only code that talks to the kernel, or links to Go's order of TLS suites, has a reason"},
+		return !under(s.dir, "transport", "persistence", "internal/simsock", "internal/domain/frames") && isLibrary(s) && s.path != "cmd/rookery/suites.go"
+	}, "only code that talks to the kernel, parses frames without copying, or links to Go's order of TLS suites, has a reason"},
 }
 
 // calls that are banned, by import path and name.
@@ -206,7 +206,7 @@ func TestHabits(t *testing.T) {
 		}
 		// Simulated descriptors belong to the whole process, as those of the kernel do. So does the
 		// switch for cheap hashes, because a field of node.Config would be public, and Go's order of TLS suites.
-		isOfProcess := under(s.dir, "internal/simsock", "internal/cheaphash") || s.path == "cmd/rookery/suites.go"
+		isOfProcess := under(s.dir, "internal/simsock", "internal/testing/cheaphash") || s.path == "cmd/rookery/suites.go"
 		if !s.generated && !s.test && !isOfProcess {
 			packages[s.dir+" "+s.ast.Name.Name] = append(packages[s.dir+" "+s.ast.Name.Name], s)
 		}

@@ -17,13 +17,12 @@ type direction struct {
 }
 
 var directions = []direction{
-	{"internal/nodetest", []string{"node", "internal"}, "it starts a node for the tests of other packages"},
 	{"internal", []string{"proto", "internal"}, "leaves know nothing that has behaviour: anything may import them"},
 	{"proto", []string{"proto"}, "schemas are read by clients too"},
 	{"cmd/librookery", []string{"sdk/bridge"}, "the C library must not pull in a server"},
 	{"sdk", []string{"client", "proto", "internal"}, "the other languages get what the Go SDK does"},
 	{"cmd", []string{"apps", "bench", "node", "transport", "cluster", "persistence", "proto", "internal"}, "a command parses its flags and calls a library"},
-	{"apps", []string{"client", "node", "transport/admin", "cluster", "proto", "internal"}, "a terminal program is a client of a node"},
+	{"apps", []string{"client", "node", "transport/admin", "transport/directory", "cluster", "proto", "internal"}, "a terminal program is a client of a node"},
 	{"node", []string{"transport", "outbound", "moderation", "actors", "cluster", "persistence", "proto", "internal"}, "node wires the server's parts, and knows none of its clients"},
 	{"transport", []string{"outbound", "moderation", "proto", "internal"}, "sockets know nothing of actors or disks: node hands them an interface"},
 	{"outbound", []string{"moderation", "proto", "internal"}, "calls that leave the cluster know nothing of the sockets or actors that cause them"},
@@ -32,7 +31,7 @@ var directions = []direction{
 	{"cluster", []string{"proto", "internal"}, "placement and Raft groups know nothing of users: they carry bytes"},
 	{"persistence", []string{"proto", "internal"}, "a store knows nothing of its callers"},
 	{"client", []string{"proto"}, "what strangers import must not pull in a server"},
-	{"bench", []string{"client", "proto", "internal", "transport/poll", "transport/ws"}, "a load generator measures the server from outside"},
+	{"bench", []string{"client", "proto", "internal", "transport/admin/adminkey", "transport/poll", "transport/ws"}, "a load generator measures the server from outside"},
 	{"e2e/sim", []string{"..."}, "a simulation wires what node wires, without sockets and processes"},
 	{"e2e/costs", []string{"..."}, "these tests count the work of a node's parts in their own process"},
 	{"e2e/formats", []string{"..."}, "these tests open released data in their own process"},
@@ -45,13 +44,10 @@ var directions = []direction{
 var bridges = []struct{ from, to, why string }{
 	{"cluster/shard", "persistence/raftlog", "the Raft loop hands whole updates and checkpoints to the log; copying its types would only rename them"},
 	{"cluster/media", "persistence/files", "it moves spools and checked readers between nodes; copying their types would only rename them"},
-	{"outbound/webhooks", "transport/frames", "an event shows a message as clients see it, and that package only converts"},
-	{"moderation", "transport/frames", "a verdict is about a client's frame, and that package only converts"},
-	{"bench/relay", "transport/frames", "the floor must send a node's own frames, and that package only converts"},
 	{"client", "internal/atomicfile", "the file store replaces its file as the commands do, and that package pulls in no server code"},
-	{"client", "internal/cheaphash", "its tests build a server"},
-	{"client", "internal/tally", "its tests count their checks"},
-	{"e2e", "internal/tally", "the history checker counts its checks, and that package knows nothing of a server"},
+	{"client", "internal/testing/cheaphash", "its tests build a server"},
+	{"client", "internal/testing/tally", "its tests count their checks"},
+	{"e2e", "internal/testing/tally", "the history checker counts its checks, and that package knows nothing of a server"},
 	{"actors", "persistence/mailbox", "keys and records are pure, and what an actor remembers is written in them"},
 }
 
@@ -88,7 +84,7 @@ var confined = []struct {
 	{"github.com/hanwen/go-fuse/v2", []string{"e2e/faultfs"}, "a file system that forgets is mounted by tests"},
 	{"github.com/HdrHistogram/hdrhistogram-go", []string{"bench"}, "latencies are recorded by the load generator"},
 	{"gonum.org/v1/plot", []string{"bench"}, "charts are the report's"},
-	{"golang.org/x/sys/unix", []string{"transport/poll", "transport/admission", "transport/admin", "persistence", "cmd", "e2e", "internal/processor", "internal/clock", "internal/simsock", "bench/machine"}, "system calls: the time asleep in internal/clock, sockets in transport/poll and admission, the owner of a socket in transport/admin, files in persistence, the descriptor limit in cmd, hosts of its own in e2e, how a process gives way in internal/processor, the page cache in bench/machine"},
+	{"golang.org/x/sys/unix", []string{"transport/poll", "transport/admission", "transport/admin", "persistence", "cmd", "e2e", "internal/processor", "cluster/clock", "internal/simsock", "bench/machine"}, "system calls: the time asleep in cluster/clock, sockets in transport/poll and admission, the owner of a socket in transport/admin, files in persistence, the descriptor limit in cmd, hosts of its own in e2e, how a process gives way in internal/processor, the page cache in bench/machine"},
 	{"golang.org/x/sys/windows", []string{"client", "internal/atomicfile"}, "file locks and durable renames on Windows"},
 	{"golang.org/x/image", []string{"client/internal/picture"}, "the SDK reads WebP; the server never decodes an image"},
 	{"golang.org/x/mod", []string{"internal/lint"}, "the go command's own rules for what a module may contain"},
@@ -98,7 +94,7 @@ var confined = []struct {
 	{"github.com/golang-jwt/jwt/v5", []string{"transport/auth", "outbound/push"}, "our tokens are made and checked in one place, with one pinned algorithm; push services want their own"},
 	{"golang.org/x/net/dns/dnsmessage", []string{"outbound/push"}, "a test needs a resolver that fails"},
 	{"golang.org/x/net/idna", []string{"node/settings"}, "browsers send an origin's host in ASCII"},
-	{"golang.org/x/text/unicode/norm", []string{"transport/auth", "transport/api", "internal/words"}, "systems produce one password, file name or word in several Unicode forms"},
+	{"golang.org/x/text/unicode/norm", []string{"transport/auth", "transport/api", "internal/domain/words"}, "systems produce one password, file name or word in several Unicode forms"},
 	{"golang.org/x/text/encoding/unicode", []string{"internal/plaintext"}, "bytes become text in one place"},
 	{"golang.org/x/text/transform", []string{"internal/plaintext"}, "bytes become text in one place"},
 	{"github.com/go-json-experiment/json", []string{"internal/strictjson"}, "JSON is split in one place, so that encoding/json/jsontext can take over"},
@@ -118,7 +114,7 @@ var confined = []struct {
 }
 
 // testHelpers are our packages that any test may import, and nothing else.
-var testHelpers = []string{"actors/internal/oldrows", "internal/nettest", "internal/seedtest", "internal/waittest"}
+var testHelpers = []string{"actors/internal/oldrows", "internal/testing/nettest", "internal/testing/seedtest", "internal/testing/waittest"}
 
 // onlyTests are third parties that may not reach the binary.
 var onlyTests = []string{"golang.org/x/mod", "github.com/getkin/kin-openapi", "go.uber.org/goleak", "pgregory.net/rapid", "github.com/prometheus/client_model", "github.com/prometheus/client_golang/prometheus/testutil"}

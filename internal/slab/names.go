@@ -3,8 +3,8 @@ package slab
 import (
 	"encoding/binary"
 
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	"github.com/rookery-im/rookery/internal/invariant"
-	"github.com/rookery-im/rookery/internal/limits"
 )
 
 // InlineName is the length up to which a Name holds its id itself.

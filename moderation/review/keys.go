@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/rookery-im/rookery/internal/domain/frames"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
-	"github.com/rookery-im/rookery/transport/frames"
 )
 
 // keyMark tells the recipient that a message has passed only as a possible key, and is not to be shown.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/backup"
-	"github.com/rookery-im/rookery/internal/clock"
-	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/cluster/clock"
+	"github.com/rookery-im/rookery/internal/domain/feature"
 )
 
 // reached returns the time up to which the source's data has aged. What follows is a gap in time.

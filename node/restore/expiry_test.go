@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/backup"
-	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/domain/feature"
 )
 
 // The gap begins where the source's data had stopped ageing, and the operator learns of a long one.

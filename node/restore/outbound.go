@@ -9,7 +9,7 @@ import (
 	"github.com/rookery-im/rookery/actors/user"
 	"github.com/rookery-im/rookery/cluster/backup"
 	"github.com/rookery-im/rookery/cluster/placement"
-	"github.com/rookery-im/rookery/internal/job"
+	"github.com/rookery-im/rookery/internal/domain/job"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 )
 

@@ -10,10 +10,10 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/backup"
 	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/cluster/control/service"
 	"github.com/rookery-im/rookery/cluster/placement"
-	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/domain/feature"
 	"github.com/rookery-im/rookery/internal/redact"
-	"github.com/rookery-im/rookery/internal/service"
 )
 
 // setup is how the old cluster was set up.

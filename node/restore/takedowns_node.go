@@ -10,8 +10,8 @@ import (
 	"github.com/rookery-im/rookery/actors/journal"
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/placement"
-	"github.com/rookery-im/rookery/internal/ident"
-	"github.com/rookery-im/rookery/internal/takedown"
+	"github.com/rookery-im/rookery/internal/domain/ident"
+	"github.com/rookery-im/rookery/internal/domain/takedown"
 	"github.com/rookery-im/rookery/persistence/datadir"
 )
 

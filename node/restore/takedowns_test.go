@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/rookery-im/rookery/cluster/backup"
-	"github.com/rookery-im/rookery/internal/takedown"
+	"github.com/rookery-im/rookery/internal/domain/takedown"
 )
 
 // A test copy's takedowns must not remove production's files, and a successor's must not be undone.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/service"
+	"github.com/rookery-im/rookery/cluster/control/service"
 )
 
 func TestAccountFaults(t *testing.T) {

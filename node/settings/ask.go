@@ -18,7 +18,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/callout"
+	"github.com/rookery-im/rookery/outbound/callout"
 	"github.com/rookery-im/rookery/persistence/datadir"
 )
 

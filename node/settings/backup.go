@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/backup"
-	"github.com/rookery-im/rookery/internal/limits"
-	"github.com/rookery-im/rookery/internal/service"
+	"github.com/rookery-im/rookery/cluster/control/service"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	"github.com/rookery-im/rookery/persistence/datadir"
 )
 

@@ -10,9 +10,9 @@ import (
 	"github.com/rookery-im/rookery/cluster/agent"
 	"github.com/rookery-im/rookery/cluster/certs"
 	"github.com/rookery-im/rookery/cluster/control"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/cluster/control/service"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	"github.com/rookery-im/rookery/internal/plaintext"
-	"github.com/rookery-im/rookery/internal/service"
 )
 
 // ClusterConfig says how a node finds the other nodes and how they reach it. With

@@ -2,7 +2,7 @@
 // A program that embeds a node needs only [Of], and [Node] for the fields of node.Config. The rest is for Rookery's own packages.
 //
 // Each setting is one row of the table that [Topics] returns. The flags, variables and YAML keys, the help, `rookery config`,
-// `rookery ctl setting`, docs/reference/configuration.md and the rules in internal/service all come from that table.
+// `rookery ctl setting`, docs/reference/configuration.md and the rules in cluster/control/service all come from that table.
 //
 // To add a setting:
 //

@@ -5,13 +5,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/doctest"
+	"github.com/rookery-im/rookery/internal/testing/doctest"
 )
 
 // The page must match the table, because people read it before they have a binary.
 func TestDocsAreCurrent(t *testing.T) {
 	doctest.Check(t, "../../docs/reference/configuration.md", Markdown())
-	doctest.Check(t, "../../internal/service/table.gen.go", serviceRules(t))
+	doctest.Check(t, "../../cluster/control/service/table.gen.go", serviceRules(t))
 }
 
 // A new setting must have a valid, unique name and appear in the help and the docs.

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/cluster/control/service"
 	"github.com/rookery-im/rookery/cluster/retention"
 	"github.com/rookery-im/rookery/cluster/status"
-	"github.com/rookery-im/rookery/internal/service"
 	"github.com/rookery-im/rookery/transport/admin"
 )
 

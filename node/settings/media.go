@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rookery-im/rookery/cluster/control/service"
 	"github.com/rookery-im/rookery/cluster/media"
-	"github.com/rookery-im/rookery/internal/limits"
-	"github.com/rookery-im/rookery/internal/service"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
 const styleDoc = "Where a request names the bucket: in the path, or in the host. With auto, it is the host for AWS, Google and Alibaba, and the path for others"

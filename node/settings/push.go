@@ -10,11 +10,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/callout"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/cluster/control/service"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	"github.com/rookery-im/rookery/internal/plaintext"
 	"github.com/rookery-im/rookery/internal/redact"
-	"github.com/rookery-im/rookery/internal/service"
+	"github.com/rookery-im/rookery/outbound/callout"
 	"github.com/rookery-im/rookery/outbound/push"
 )
 

@@ -6,7 +6,7 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/rookery-im/rookery/internal/service"
+	"github.com/rookery-im/rookery/cluster/control/service"
 	"github.com/rookery-im/rookery/transport/session"
 )
 

@@ -3,8 +3,8 @@ package settings
 import (
 	"strings"
 
-	"github.com/rookery-im/rookery/internal/limits"
-	"github.com/rookery-im/rookery/internal/service"
+	"github.com/rookery-im/rookery/cluster/control/service"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	"github.com/rookery-im/rookery/moderation/rules"
 )
 

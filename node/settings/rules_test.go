@@ -7,11 +7,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/service"
+	"github.com/rookery-im/rookery/cluster/control/service"
 	"github.com/rookery-im/rookery/transport/session"
 )
 
-// serviceRules returns internal/service/table.gen.go. The meta group needs those columns of the table, and
+// serviceRules returns cluster/control/service/table.gen.go. The meta group needs those columns of the table, and
 // lies below the packages that the table imports.
 func serviceRules(t *testing.T) string {
 	var rules, limits, defaults, features, uses, calling strings.Builder

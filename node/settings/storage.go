@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/actors/host"
+	"github.com/rookery-im/rookery/cluster/control/service"
 	"github.com/rookery-im/rookery/cluster/retention"
 	"github.com/rookery-im/rookery/cluster/shard"
-	"github.com/rookery-im/rookery/internal/limits"
-	"github.com/rookery-im/rookery/internal/service"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	"github.com/rookery-im/rookery/persistence/erasure"
 	"github.com/rookery-im/rookery/persistence/store"
 )

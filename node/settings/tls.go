@@ -9,9 +9,9 @@ import (
 
 	"golang.org/x/net/idna"
 
-	"github.com/rookery-im/rookery/internal/adminkey"
 	"github.com/rookery-im/rookery/internal/plaintext"
 	"github.com/rookery-im/rookery/transport/acme"
+	"github.com/rookery-im/rookery/transport/admin/adminkey"
 )
 
 func acmeRows() []Setting {

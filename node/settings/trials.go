@@ -12,8 +12,8 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/backup"
 	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/cluster/control/service"
 	"github.com/rookery-im/rookery/cluster/media"
-	"github.com/rookery-im/rookery/internal/service"
 	"github.com/rookery-im/rookery/persistence/datadir"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 	"github.com/rookery-im/rookery/transport/auth/exchange"

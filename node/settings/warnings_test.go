@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/service"
+	"github.com/rookery-im/rookery/cluster/control/service"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 

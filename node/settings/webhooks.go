@@ -4,11 +4,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/hook"
-	"github.com/rookery-im/rookery/internal/ident"
-	"github.com/rookery-im/rookery/internal/limits"
-	"github.com/rookery-im/rookery/internal/service"
-	"github.com/rookery-im/rookery/internal/signing"
+	"github.com/rookery-im/rookery/cluster/control/service"
+	"github.com/rookery-im/rookery/internal/domain/hook"
+	"github.com/rookery-im/rookery/internal/domain/ident"
+	"github.com/rookery-im/rookery/internal/domain/limits"
+	"github.com/rookery-im/rookery/outbound/signing"
 	"github.com/rookery-im/rookery/outbound/webhooks"
 )
 

@@ -3,7 +3,7 @@ package jobs
 import (
 	"slices"
 
-	"github.com/rookery-im/rookery/internal/job"
+	"github.com/rookery-im/rookery/internal/domain/job"
 )
 
 // pool shares the workers of one queue among the destinations of its ready jobs. They take turns,

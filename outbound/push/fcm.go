@@ -16,7 +16,7 @@ import (
 	"golang.org/x/oauth2"
 	oauthjwt "golang.org/x/oauth2/jwt"
 
-	"github.com/rookery-im/rookery/internal/callout"
+	"github.com/rookery-im/rookery/outbound/callout"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 

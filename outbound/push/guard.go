@@ -14,7 +14,7 @@ import (
 
 	"code.dny.dev/ssrf"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
 // The reasons why Guard refuses an address. Each completes a sentence that begins with the endpoint.

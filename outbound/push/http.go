@@ -13,8 +13,8 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/job"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/job"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
 // newClient returns a client that keeps its connections, as Apple and Google ask, and follows no redirect.

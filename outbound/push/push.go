@@ -14,9 +14,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
-	"github.com/rookery-im/rookery/internal/ident"
-	"github.com/rookery-im/rookery/internal/limits"
-	"github.com/rookery-im/rookery/internal/streak"
+	"github.com/rookery-im/rookery/internal/domain/ident"
+	"github.com/rookery-im/rookery/internal/domain/limits"
+	"github.com/rookery-im/rookery/outbound/streak"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 

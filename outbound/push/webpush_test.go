@@ -16,7 +16,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 	dto "github.com/prometheus/client_model/go"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
 // The requests follow RFC 8030 and RFC 8292. An end-to-end test decrypts the body with another implementation.

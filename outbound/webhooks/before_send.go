@@ -17,12 +17,12 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/job"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/fault"
+	"github.com/rookery-im/rookery/internal/domain/job"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	"github.com/rookery-im/rookery/internal/plaintext"
-	"github.com/rookery-im/rookery/internal/streak"
 	"github.com/rookery-im/rookery/moderation/review"
+	"github.com/rookery-im/rookery/outbound/streak"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 

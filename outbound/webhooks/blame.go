@@ -5,7 +5,7 @@ import (
 	"net"
 	"net/http"
 
-	"github.com/rookery-im/rookery/internal/job"
+	"github.com/rookery-im/rookery/internal/domain/job"
 )
 
 // blameStatus says how likely it is that a status is about the event, and not about the receiver.

@@ -8,14 +8,14 @@ import (
 
 	"google.golang.org/protobuf/encoding/protojson"
 
-	"github.com/rookery-im/rookery/internal/hook"
-	"github.com/rookery-im/rookery/internal/ident"
-	"github.com/rookery-im/rookery/internal/job"
+	"github.com/rookery-im/rookery/internal/domain/frames"
+	"github.com/rookery-im/rookery/internal/domain/hook"
+	"github.com/rookery-im/rookery/internal/domain/ident"
+	"github.com/rookery-im/rookery/internal/domain/job"
 	"github.com/rookery-im/rookery/moderation"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
-	"github.com/rookery-im/rookery/transport/frames"
 )
 
 // The JSON of a request. Fields that frames have too are spelled as there, with 64-bit numbers

@@ -14,11 +14,11 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/callout"
-	"github.com/rookery-im/rookery/internal/job"
-	"github.com/rookery-im/rookery/internal/limits"
-	"github.com/rookery-im/rookery/internal/signing"
-	"github.com/rookery-im/rookery/internal/streak"
+	"github.com/rookery-im/rookery/internal/domain/job"
+	"github.com/rookery-im/rookery/internal/domain/limits"
+	"github.com/rookery-im/rookery/outbound/callout"
+	"github.com/rookery-im/rookery/outbound/signing"
+	"github.com/rookery-im/rookery/outbound/streak"
 )
 
 // Config configures a Sender.

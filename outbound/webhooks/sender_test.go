@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/hook"
-	"github.com/rookery-im/rookery/internal/job"
-	"github.com/rookery-im/rookery/internal/signing"
+	"github.com/rookery-im/rookery/internal/domain/hook"
+	"github.com/rookery-im/rookery/internal/domain/job"
+	"github.com/rookery-im/rookery/outbound/signing"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 

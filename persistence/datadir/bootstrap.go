@@ -5,7 +5,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/domain/feature"
 )
 
 const ballotName = "ballot"

@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/domain/feature"
 )
 
 // viewName is readable by its owner only, because it holds the keys that sign tokens.

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/domain/ident"
 	"github.com/rookery-im/rookery/internal/reread"
 )
 

@@ -1,6 +1,6 @@
 package mailbox
 
-import "github.com/rookery-im/rookery/internal/limits"
+import "github.com/rookery-im/rookery/internal/domain/limits"
 
 // ResultsInRow is how many results of a device's sends share a row, which each send
 // rewrites. With one row for each, they would be most of a checkpoint. With more in a row,

@@ -3,7 +3,7 @@ package mailbox
 import (
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
 // After any number of accepted sends, the rows hold the results of the whole window, each where it

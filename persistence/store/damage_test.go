@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/seedtest"
-	"github.com/rookery-im/rookery/internal/waittest"
+	"github.com/rookery-im/rookery/internal/testing/seedtest"
+	"github.com/rookery-im/rookery/internal/testing/waittest"
 )
 
 // filled makes a database as a crash leaves it after a checkpoint: with tables

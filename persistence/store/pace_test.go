@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/waittest"
+	"github.com/rookery-im/rookery/internal/testing/waittest"
 )
 
 // A compaction that nobody waits for leaves the processors to the loops most of the time.

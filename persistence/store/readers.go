@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/overload"
+	"github.com/rookery-im/rookery/internal/domain/overload"
 )
 
 // Reader has the methods of a Store that read, with their rules.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/domain/ident"
 )
 
 // LogActions logs every request but GET and HEAD when it ends. Bodies, headers, the

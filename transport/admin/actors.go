@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/ident"
-	"github.com/rookery-im/rookery/internal/limits"
-	"github.com/rookery-im/rookery/internal/observe"
+	"github.com/rookery-im/rookery/internal/domain/ident"
+	"github.com/rookery-im/rookery/internal/domain/limits"
+	"github.com/rookery-im/rookery/internal/domain/observe"
 )
 
 // Observer looks at the actors of all nodes.

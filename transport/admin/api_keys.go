@@ -3,7 +3,7 @@ package admin
 import (
 	"net/http"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
 // ReadAPIKeyName reads the body of POST /v1/api-keys, which may be absent.

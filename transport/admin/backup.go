@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/takedown"
+	"github.com/rookery-im/rookery/internal/domain/takedown"
 )
 
 // Backups takes backups of the cluster.

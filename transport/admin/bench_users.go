@@ -11,7 +11,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/domain/ident"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 

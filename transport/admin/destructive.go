@@ -3,7 +3,7 @@ package admin
 import (
 	"net/http"
 
-	"github.com/rookery-im/rookery/internal/destructive"
+	"github.com/rookery-im/rookery/transport/internal/destructive"
 )
 
 // destructiveInputs lists what the calls that delete, remove or ban read besides their path.

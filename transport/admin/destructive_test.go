@@ -12,7 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/rookery-im/rookery/internal/destructive"
+	"github.com/rookery-im/rookery/transport/internal/destructive"
 )
 
 // harmless are the writes that delete, remove and ban nothing.

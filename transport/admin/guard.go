@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
 // Guard keeps web pages away from the admin address, which a browser on the operator's

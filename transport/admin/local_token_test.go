@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/adminkey"
+	"github.com/rookery-im/rookery/transport/admin/adminkey"
 )
 
 func noOwner(_, _ netip.AddrPort) (int, error) { return 0, errors.ErrUnsupported }

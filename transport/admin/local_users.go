@@ -13,7 +13,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/adminkey"
+	"github.com/rookery-im/rookery/transport/admin/adminkey"
 )
 
 // ownerLookup returns the user who has opened a TCP socket on this machine.

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/domain/ident"
 	"github.com/rookery-im/rookery/moderation/purge"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )

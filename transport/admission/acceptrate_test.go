@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
 // An idle node accepts without limit; a node under load accepts at the configured rate.

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/address"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
+	"github.com/rookery-im/rookery/transport/internal/address"
 )
 
 // decayTime is how long a score of Config.FailedAttempts takes to decay to zero.

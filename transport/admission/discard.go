@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	"github.com/rookery-im/rookery/transport/cost"
 )
 

@@ -5,8 +5,8 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/address"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
+	"github.com/rookery-im/rookery/transport/internal/address"
 )
 
 // lane is the bucket of the accept limiter that a connection draws on.

@@ -9,7 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
 func newFairQueue() *fairQueue { return &fairQueue{subnets: map[netip.Prefix]*subnet{}} }

@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/address"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
+	"github.com/rookery-im/rookery/transport/internal/address"
 )
 
 const (

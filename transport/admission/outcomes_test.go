@@ -6,8 +6,8 @@ import (
 	"net/netip"
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/address"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
+	"github.com/rookery-im/rookery/transport/internal/address"
 )
 
 // The operator hears of clients that cannot get in, but not of a flood that they get past.

@@ -17,8 +17,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/rookery-im/rookery/internal/limits"
-	"github.com/rookery-im/rookery/internal/waittest"
+	"github.com/rookery-im/rookery/internal/domain/limits"
+	"github.com/rookery-im/rookery/internal/testing/waittest"
 )
 
 // server is an HTTP server behind Guard.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
 // visit is what a connection does 100 ms after it is accepted.

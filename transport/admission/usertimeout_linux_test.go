@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/rookery-im/rookery/internal/nettest"
+	"github.com/rookery-im/rookery/internal/testing/nettest"
 )
 
 func TestSetUserTimeout(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	"github.com/rookery-im/rookery/internal/invariant"
-	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/outbound/push"
 	"github.com/rookery-im/rookery/transport/admission"
 	"github.com/rookery-im/rookery/transport/api/accounts"

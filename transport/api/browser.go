@@ -12,10 +12,10 @@ import (
 
 	"github.com/rs/cors"
 
-	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/domain/fault"
+	"github.com/rookery-im/rookery/internal/domain/frames"
 	"github.com/rookery-im/rookery/transport/api/media"
 	"github.com/rookery-im/rookery/transport/api/rest"
-	"github.com/rookery-im/rookery/transport/frames"
 )
 
 // ForBrowsers adds CORS and the retries of event streams and tus to a handler. The caller puts it in

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/domain/fault"
 	"github.com/rookery-im/rookery/transport/ws"
 )
 

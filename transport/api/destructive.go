@@ -1,6 +1,6 @@
 package api
 
-import "github.com/rookery-im/rookery/internal/destructive"
+import "github.com/rookery-im/rookery/transport/internal/destructive"
 
 // destructiveInputs lists what the calls that delete, remove or ban read besides their path.
 // Such a call is refused if it has anything else.

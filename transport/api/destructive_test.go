@@ -10,11 +10,11 @@ import (
 
 	"github.com/getkin/kin-openapi/openapi3"
 
-	"github.com/rookery-im/rookery/internal/destructive"
-	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/domain/feature"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	"github.com/rookery-im/rookery/transport/api/media"
 	"github.com/rookery-im/rookery/transport/api/rest"
+	"github.com/rookery-im/rookery/transport/internal/destructive"
 )
 
 const withAPIKey = "Authorization: Bearer rookery_0123456789ab_secret"

@@ -3,7 +3,7 @@ package api
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/domain/fault"
 	"github.com/rookery-im/rookery/transport/api/media"
 	"github.com/rookery-im/rookery/transport/api/messages"
 	"github.com/rookery-im/rookery/transport/api/rest"

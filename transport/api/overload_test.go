@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/overload"
+	"github.com/rookery-im/rookery/internal/domain/overload"
 )
 
 // Under overload a send is refused before it costs an actor anything, and an ack is not.

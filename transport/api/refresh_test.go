@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/domain/fault"
+	"github.com/rookery-im/rookery/internal/domain/ident"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 

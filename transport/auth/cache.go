@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	"github.com/rookery-im/rookery/internal/slab"
 	"github.com/rookery-im/rookery/transport/auth/keyset"
 )

@@ -11,7 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/rookery-im/rookery/internal/address"
+	"github.com/rookery-im/rookery/transport/internal/address"
 )
 
 // The default rate of logins and registrations, per address and per user.

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/address"
+	"github.com/rookery-im/rookery/transport/internal/address"
 )
 
 // Errors for a full hash queue.

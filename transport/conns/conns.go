@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/overload"
+	"github.com/rookery-im/rookery/internal/domain/overload"
 	"github.com/rookery-im/rookery/transport/admission"
 	"github.com/rookery-im/rookery/transport/cost"
 	"github.com/rookery-im/rookery/transport/poll"

@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
 // A network failure can end a million connections at once, and the remaining ones must not wait for all

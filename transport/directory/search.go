@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/limits"
-	"github.com/rookery-im/rookery/internal/words"
+	"github.com/rookery-im/rookery/internal/domain/fault"
+	"github.com/rookery-im/rookery/internal/domain/limits"
+	"github.com/rookery-im/rookery/internal/domain/words"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
 // Sessions receives stream events on the loop's goroutine.

@@ -3,7 +3,7 @@ package poll
 import (
 	"fmt"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
 // ID names a connection: a generation and an index, in the lowest IDBits bits. Callers may use

@@ -7,7 +7,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/overload"
+	"github.com/rookery-im/rookery/internal/domain/overload"
 )
 
 // Supported says whether Attach works on this system.

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
 // connectLimiter limits how often a device may start a session. That costs many times as much

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rookery-im/rookery/transport/frames"
+	"github.com/rookery-im/rookery/internal/domain/frames"
 )
 
 // The connect rate that a device is allowed, given as gaps between its connects.

@@ -3,8 +3,8 @@ package session
 import (
 	"time"
 
+	"github.com/rookery-im/rookery/internal/domain/frames"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
-	"github.com/rookery-im/rookery/transport/frames"
 )
 
 // reread is set while a request is repeated because of frames.AnyExpired.

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/frames"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
-	"github.com/rookery-im/rookery/transport/frames"
 )
 
 // feeds follows each channel once, for all of the gateway's subscriptions that have caught up.

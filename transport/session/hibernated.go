@@ -1,9 +1,9 @@
 package session
 
 import (
+	"github.com/rookery-im/rookery/internal/domain/frames"
 	"github.com/rookery-im/rookery/internal/slab"
 	"github.com/rookery-im/rookery/moderation/review"
-	"github.com/rookery-im/rookery/transport/frames"
 )
 
 // hibernated is the record of an idle session. It holds no pointer.

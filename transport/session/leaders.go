@@ -3,7 +3,7 @@ package session
 import (
 	"slices"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
 // leaderChanges tells the sessions that shards have a new leader, or have become unreachable.

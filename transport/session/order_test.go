@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/domain/fault"
+	"github.com/rookery-im/rookery/internal/domain/feature"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 

@@ -1,9 +1,9 @@
 package session
 
 import (
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/frames"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
-	"github.com/rookery-im/rookery/transport/frames"
 )
 
 // output collects the frames for each session during a round of the loop, and

@@ -3,9 +3,9 @@ package session
 import (
 	"encoding/binary"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/frames"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
-	"github.com/rookery-im/rookery/transport/frames"
 )
 
 // Pinger is an optional interface of Conns. Without it, sessions are not paced.

@@ -3,7 +3,7 @@ package session
 import (
 	"math"
 
-	"github.com/rookery-im/rookery/transport/frames"
+	"github.com/rookery-im/rookery/internal/domain/frames"
 )
 
 // pings answers ping frames. A browser cannot see WebSocket pings, so it sends such a frame at every heartbeat.

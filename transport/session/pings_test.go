@@ -3,8 +3,8 @@ package session
 import (
 	"testing"
 
+	"github.com/rookery-im/rookery/internal/domain/frames"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
-	"github.com/rookery-im/rookery/transport/frames"
 )
 
 // A million browsers ping 33,000 times a second, so a heartbeat must leave nothing behind.

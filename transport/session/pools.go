@@ -1,6 +1,6 @@
 package session
 
-import "github.com/rookery-im/rookery/internal/limits"
+import "github.com/rookery-im/rookery/internal/domain/limits"
 
 // pools holds buffers for reuse, so that a message makes little garbage and an idle session
 // holds nothing. Every session may need some in the same round, so the pools can grow large;

@@ -1,6 +1,6 @@
 package session
 
-import "github.com/rookery-im/rookery/internal/limits"
+import "github.com/rookery-im/rookery/internal/domain/limits"
 
 // pullWindow bounds the entries that all sessions together have requested and not yet received.
 //

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/frames"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
-	"github.com/rookery-im/rookery/transport/frames"
 )
 
 // Sessions with long backlogs take turns. Neither a closed session nor an unanswered pull stops

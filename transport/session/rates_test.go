@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rookery-im/rookery/transport/frames"
+	"github.com/rookery-im/rookery/internal/domain/frames"
 )
 
 // A device that reconnects continues with the tokens that its buckets had left. Its state is

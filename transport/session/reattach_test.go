@@ -6,11 +6,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/fault"
+	"github.com/rookery-im/rookery/internal/domain/frames"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
-	"github.com/rookery-im/rookery/transport/frames"
 )
 
 func is(name string) func(string) bool { return func(user string) bool { return user == name } }

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/fault"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	"github.com/rookery-im/rookery/moderation/rules"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )

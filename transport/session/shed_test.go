@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/overload"
-	"github.com/rookery-im/rookery/transport/frames"
+	"github.com/rookery-im/rookery/internal/domain/frames"
+	"github.com/rookery-im/rookery/internal/domain/overload"
 )
 
 // A send that is refused for overload is retryable and is not overtaken. Acks still pass.

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rookery-im/rookery/internal/domain/frames"
 	"github.com/rookery-im/rookery/internal/slab"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
-	"github.com/rookery-im/rookery/transport/frames"
 )
 
 // hibernate leaves the session idle, and reports whether it was hibernated.

@@ -3,9 +3,9 @@ package session
 import (
 	"bytes"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/frames"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	"github.com/rookery-im/rookery/transport/cost"
-	"github.com/rookery-im/rookery/transport/frames"
 )
 
 // throttle stops reading from sessions whose cost budget is overdrawn, and

@@ -3,8 +3,8 @@ package session
 import (
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/limits"
-	"github.com/rookery-im/rookery/transport/frames"
+	"github.com/rookery-im/rookery/internal/domain/frames"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
 // checker is a scene whose token worker runs only when the test says so.

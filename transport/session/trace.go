@@ -1,8 +1,8 @@
 package session
 
 import (
-	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/observe"
+	"github.com/rookery-im/rookery/internal/domain/fault"
+	"github.com/rookery-im/rookery/internal/domain/observe"
 )
 
 // UseTracer reports connections, refused sends and written messages to an operator's traces.

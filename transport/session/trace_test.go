@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/observe"
+	"github.com/rookery-im/rookery/internal/domain/observe"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 

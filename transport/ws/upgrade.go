@@ -12,7 +12,7 @@ import (
 
 	gobwas "github.com/gobwas/ws"
 
-	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/domain/fault"
 )
 
 // Subprotocol is the encoding a connection has agreed to.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/domain/fault"
 )
 
 func TestNegotiate(t *testing.T) {

@@ -3,7 +3,7 @@ package channel
 import (
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/group/core"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 

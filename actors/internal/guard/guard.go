@@ -18,8 +18,8 @@ import (
 	"sync/atomic"
 	"unicode"
 
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	"github.com/rookery-im/rookery/internal/invariant"
-	"github.com/rookery-im/rookery/internal/limits"
 )
 
 // Fault is a failure of one actor: its code has panicked, or its rows make no sense.

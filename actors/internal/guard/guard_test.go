@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
 // Only a call that computes is stuck. One that waits for the disk is not, nor are many short ones.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
 // spinningCrossings is more than a call makes in a second while it waits for a slow disk. An endless

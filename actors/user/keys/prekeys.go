@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/actors/user/table"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/seedtest"
+	"github.com/rookery-im/rookery/internal/testing/seedtest"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 )
 

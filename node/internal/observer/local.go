@@ -5,8 +5,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/limits"
-	"github.com/rookery-im/rookery/internal/observe"
+	"github.com/rookery-im/rookery/internal/domain/limits"
+	"github.com/rookery-im/rookery/internal/domain/observe"
 )
 
 // local is this node as a source.

@@ -9,8 +9,8 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/limits"
-	"github.com/rookery-im/rookery/internal/observe"
+	"github.com/rookery-im/rookery/internal/domain/limits"
+	"github.com/rookery-im/rookery/internal/domain/observe"
 )
 
 // Handler answers other nodes. Its paths and their JSON are part of the protocol between nodes.

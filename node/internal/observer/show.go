@@ -9,8 +9,8 @@ import (
 
 	"github.com/rookery-im/rookery/actors/group/branch"
 	"github.com/rookery-im/rookery/cluster/placement"
-	"github.com/rookery-im/rookery/internal/ident"
-	"github.com/rookery-im/rookery/internal/observe"
+	"github.com/rookery-im/rookery/internal/domain/ident"
+	"github.com/rookery-im/rookery/internal/domain/observe"
 )
 
 // Show describes an actor. A branch has the same id in every shard, so that id stands for its group.

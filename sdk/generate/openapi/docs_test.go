@@ -9,7 +9,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/rookery-im/rookery/internal/doctest"
+	"github.com/rookery-im/rookery/internal/testing/doctest"
 )
 
 // The page must match the description that the server is tested against.

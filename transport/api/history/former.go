@@ -4,11 +4,11 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/domain/fault"
+	"github.com/rookery-im/rookery/internal/domain/frames"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 	"github.com/rookery-im/rookery/transport/api/rest"
-	"github.com/rookery-im/rookery/transport/frames"
 )
 
 // listFormer: GET /v1/conversations/{conversation}/messages/{message}/former-members. A client sends

@@ -1,10 +1,10 @@
 package history
 
 import (
-	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/domain/fault"
+	"github.com/rookery-im/rookery/internal/domain/frames"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	"github.com/rookery-im/rookery/transport/api/rest"
-	"github.com/rookery-im/rookery/transport/frames"
 )
 
 func clearGroup(c *rest.Call, m *nodepb.ClearHistory) (rest.Reply, *nodepb.Fault) {

@@ -3,12 +3,12 @@ package history
 import (
 	"slices"
 
-	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/fault"
+	"github.com/rookery-im/rookery/internal/domain/frames"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	"github.com/rookery-im/rookery/transport/api/messages"
 	"github.com/rookery-im/rookery/transport/api/rest"
-	"github.com/rookery-im/rookery/transport/frames"
 )
 
 // FillLast gives the conversations of a page of the list their last messages. It asks for all at

@@ -6,10 +6,10 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/fault"
+	"github.com/rookery-im/rookery/internal/domain/limits"
+	"github.com/rookery-im/rookery/internal/domain/tus"
 	"github.com/rookery-im/rookery/internal/plaintext"
-	"github.com/rookery-im/rookery/internal/tus"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 	"github.com/rookery-im/rookery/transport/api/rest"

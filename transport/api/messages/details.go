@@ -3,12 +3,12 @@ package messages
 import (
 	"encoding/json"
 
-	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/domain/fault"
+	"github.com/rookery-im/rookery/internal/domain/frames"
 	"github.com/rookery-im/rookery/moderation/rules"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 	"github.com/rookery-im/rookery/transport/api/rest"
-	"github.com/rookery-im/rookery/transport/frames"
 )
 
 // details are what a line of the conversation list shows of its user or group.

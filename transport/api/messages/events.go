@@ -8,11 +8,11 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/domain/fault"
+	"github.com/rookery-im/rookery/internal/domain/frames"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	"github.com/rookery-im/rookery/transport/api/rest"
 	"github.com/rookery-im/rookery/transport/events"
-	"github.com/rookery-im/rookery/transport/frames"
 )
 
 // Streams serves a device's event stream until it ends. A fault means that nothing was

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/domain/fault"
 	"github.com/rookery-im/rookery/moderation"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
 // Python and PHP escape all but ASCII, and Go escapes HTML. The limit must not depend on that.

@@ -1,8 +1,8 @@
 package rest
 
 import (
-	"github.com/rookery-im/rookery/internal/destructive"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	"github.com/rookery-im/rookery/transport/internal/destructive"
 )
 
 // refuseIgnored applies the rule of package destructive. It runs after authentication.

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/domain/fault"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 

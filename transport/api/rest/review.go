@@ -1,7 +1,7 @@
 package rest
 
 import (
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	"github.com/rookery-im/rookery/moderation/review"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )

@@ -13,16 +13,16 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/destructive"
-	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/feature"
-	"github.com/rookery-im/rookery/internal/observe"
+	"github.com/rookery-im/rookery/internal/domain/fault"
+	"github.com/rookery-im/rookery/internal/domain/feature"
+	"github.com/rookery-im/rookery/internal/domain/observe"
 	"github.com/rookery-im/rookery/moderation"
 	"github.com/rookery-im/rookery/moderation/review"
 	"github.com/rookery-im/rookery/moderation/rules"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	"github.com/rookery-im/rookery/transport/auth"
 	"github.com/rookery-im/rookery/transport/directory"
+	"github.com/rookery-im/rookery/transport/internal/destructive"
 )
 
 // Env is what every call may use, whatever its route.

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/callout"
 	"github.com/rookery-im/rookery/internal/reread"
+	"github.com/rookery-im/rookery/outbound/callout"
 )
 
 // fetchTimeout bounds one fetch, redirects and body included.

@@ -24,11 +24,11 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/rookery-im/rookery/internal/callout"
 	"github.com/rookery-im/rookery/internal/plaintext"
-	"github.com/rookery-im/rookery/internal/signing"
-	"github.com/rookery-im/rookery/internal/streak"
 	"github.com/rookery-im/rookery/internal/strictjson"
+	"github.com/rookery-im/rookery/outbound/callout"
+	"github.com/rookery-im/rookery/outbound/signing"
+	"github.com/rookery-im/rookery/outbound/streak"
 )
 
 // Bounds of a call and of its answer.

@@ -23,7 +23,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/rookery-im/rookery/internal/signing"
+	"github.com/rookery-im/rookery/outbound/signing"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -4,7 +4,7 @@ package buffers
 import (
 	"slices"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
 // Pool holds the encoding buffers of all shards' batches. Under load a batch takes

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/actors/host/internal/millis"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
 // Urgency says who waits for a write. Package limits gives the reasons for the times.

@@ -1,0 +1,28 @@
+package rest
+
+import (
+	"time"
+
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+)
+
+// NewBan returns the request for a ban. until is the field of that name, or nil for a ban without an end.
+// note adds the end to the call's entry in the audit log.
+func NewBan(until *string, now time.Time, note func(name, value string)) (*nodepb.ManageUser, *nodepb.Fault) {
+	m := &nodepb.ManageUser{Body: &nodepb.ManageUser_Banned{Banned: true}}
+	if until == nil {
+		return m, nil
+	}
+
+	end, f := Time("until", *until)
+	if f != nil {
+		return nil, f
+	}
+	if !end.After(now) {
+		return nil, Invalid("until", "must be in the future")
+	}
+
+	m.BannedUntil = uint64(end.UnixMilli())
+	note("until", time.UnixMilli(end.UnixMilli()).UTC().Format(time.RFC3339Nano))
+	return m, nil
+}
