@@ -27,10 +27,9 @@ jobs:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
-      # The step build only prepares for steps that share a machine, and release.yml does the work of release-all.
       - id: list
         run: |
-          steps=$(.ci/run --all --plan | xargs -n 1 | grep -vxE 'build|release-all' | jq -Rnc '[inputs]')
+          steps=$(.ci/run --all --list | jq -Rnc '[inputs]')
           echo "steps=$steps" >>"$GITHUB_OUTPUT"
         shell: bash
 
@@ -69,7 +68,7 @@ jobs:
           path: bin/ci
           if-no-files-found: ignore
 
-  # A branch rule can require this one job, whichever steps the table has.
+  # A branch rule can require this one job, whichever steps .ci/run has.
   ci:
     needs: step
     if: always()
