@@ -331,10 +331,10 @@ WASM_GO := GOTOOLCHAIN=$(WASM_GO_VERSION) GOOS=js GOARCH=wasm GOWASM= GOEXPERIME
 .PHONY: web-wasm
 web-wasm: $(WASM)/e2ee.wasm.gz ## compile the encryption core for the TypeScript SDK
 
-$(WASM)/e2ee.wasm.gz: $(filter-out %_test.go,$(wildcard client/internal/e2ee/*.go client/internal/e2ee/wasm/*.go client/internal/vault/*.go)) go.mod Makefile
+$(WASM)/e2ee.wasm.gz: $(filter-out %_test.go,$(wildcard client/internal/e2ee/*.go client/internal/wasm/*.go client/internal/vault/*.go)) go.mod Makefile
 	@mkdir -p $(WASM)
 	root=$$($(WASM_GO) env GOROOT) && { echo '/*'; cat "$$root/LICENSE"; echo '*/'; cat "$$root/lib/wasm/wasm_exec.js"; } > $(WASM)/wasm_exec.js
-	$(WASM_GO) build -trimpath -buildvcs=false -ldflags='-s -w -buildid=' -o $(WASM)/e2ee.wasm ./client/internal/e2ee/wasm
+	$(WASM_GO) build -trimpath -buildvcs=false -ldflags='-s -w -buildid=' -o $(WASM)/e2ee.wasm ./client/internal/wasm
 	gzip -9nf $(WASM)/e2ee.wasm
 
 # npm pack runs this. The package also holds the element's script, and the licences of the modules in the encryption core.
@@ -343,7 +343,7 @@ web-client-build: web-wasm web/node_modules
 	rm -rf web/client/dist
 	cd web/client && npx tsc --noEmit false
 	cp transport/webapp/dist/rookery-chat.js web/client/dist
-	GOOS=js GOARCH=wasm deploy/licences $(WASM) ./client/internal/e2ee/wasm
+	GOOS=js GOARCH=wasm deploy/licences $(WASM) ./client/internal/wasm
 
 .PHONY: web-build-check
 web-build-check: web-wasm web/node_modules ## fail if transport/*/dist is out of date

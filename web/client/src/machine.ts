@@ -1,4 +1,4 @@
-// The requests and responses of client/internal/e2ee/wasm, and the way to it. Bytes are base64.
+// The requests and responses of client/internal/wasm, and the way to it. Bytes are base64.
 // In React Native, native/platform.ts replaces this file.
 
 import type { WorkerReply, WorkerRequest } from "./wasm-worker.js";
@@ -97,7 +97,7 @@ export interface VaultAnswer {
   body?: string;
 }
 
-/** The operations of client/internal/e2ee/wasm/vault.go. */
+/** The operations of client/internal/wasm/vault.go. */
 interface VaultOperations {
   vaultStart: [{ ticket: string; ask: VaultAsk }, undefined];
   vaultNewKey: [object, string];

@@ -1,4 +1,4 @@
-// Starts the encryption core, which `make web-wasm` compiles from client/internal/e2ee/wasm.
+// Starts the encryption core, which `make web-wasm` compiles from client/internal/wasm.
 
 /** The addresses of the module and of Go's support script. */
 export interface Files {
