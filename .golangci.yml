@@ -40,11 +40,11 @@ linters:
     generated: strict
     rules:
       # A test that cannot clean up has failed already, or will show it.
-      - path: _test\.go
+      - path: _test\.go|e2e/internal/
         linters: [errcheck]
         text: "Error return value of .*(Close|SetDeadline|SetReadDeadline|SetWriteDeadline|Remove|RemoveAll).* is not checked"
       # A test may ask for the very error that it put in.
-      - path: _test\.go
+      - path: _test\.go|e2e/internal/
         linters: [errorlint]
       # hash.Hash: "it never returns an error".
       - source: "\\bh\\.Write\\("

@@ -61,6 +61,12 @@ NO_RACE := actors/user|actors/group|actors/group/channel|actors/group/grouplog|a
 REALTIME := ^Test(Bench|Chaos|People)
 REALTIME_PACKAGES = $(sort $(dir $(addprefix ./,$(shell git grep -lE --no-index --exclude-standard '^func $(REALTIME:^%=%)' -- '*_test.go'))))
 
+# The end-to-end subjects need more than Go, so only make e2e and its long runs include them.
+# GO_ONLY is every other package, without the code that the subjects share.
+E2E_SUBJECTS = $(sort $(patsubst %/,./%,$(dir $(shell grep -l 'harness\.Main' e2e/*/*_test.go))))
+LIST_GO_ONLY = go list -e ./... | grep -Ev '/e2e/($(subst $() ,|,$(notdir $(E2E_SUBJECTS)))|internal)(/|$$)'
+GO_ONLY = $$($(LIST_GO_ONLY))
+
 # Many tests wait for timers or the disk, so more of them run at once than there are cores.
 AT_ONCE ?= $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 2)))
 
@@ -106,16 +112,16 @@ cluster: build ## start three nodes on this machine, with their data in ./data/1
 
 .PHONY: quick
 quick: ## the tests that start no process, with fewer seeds; takes PACKAGES and TESTS too
-	$(GO_TEST) -short $(or $(PACKAGES),./...)
+	$(GO_TEST) -short $(or $(PACKAGES),$(GO_ONLY))
 
 .PHONY: test
 test: ## the tests that need only Go, and no quiet machine; PACKAGES=./actors/user TESTS=TestName chooses some
-	$(GO_TEST) $(if $(TESTS),,-skip '$(REALTIME)') $(or $(PACKAGES),./...)
+	$(GO_TEST) $(if $(TESTS),,-skip '$(REALTIME)') $(or $(PACKAGES),$(GO_ONLY))
 
 .PHONY: cover
 cover: ## make test and make realtime with coverage, as a page in bin/cover.html
 	@mkdir -p bin
-	$(GO_TEST) -coverprofile bin/cover.out $(or $(PACKAGES),./...)
+	$(GO_TEST) -coverprofile bin/cover.out $(or $(PACKAGES),$(GO_ONLY))
 	@sed '/\.pb\.go:/d' bin/cover.out >bin/cover-written.out
 	go tool cover -html bin/cover-written.out -o bin/cover.html
 	@go tool cover -func bin/cover-written.out | awk 'END {print "bin/cover.html: the tests run", $$NF, "of the statements, generated code aside"}'
@@ -132,7 +138,7 @@ OWN_CGO_FILES = -gcflags=./cmd/librookery=-D=$(firstword $(shell pwd | cksum))
 lint: format-check vet $(GOLANGCI) ## gofmt, go vet, golangci-lint
 	$(GOLANGCI) run ./...
 	CGO_ENABLED=1 GOFLAGS="$(GOFLAGS) $(OWN_CGO_FILES)" $(GOLANGCI) run ./cmd/librookery
-	$(GOLANGCI) run --build-tags e2e,deploy ./e2e/... ./bench/hostile
+	$(GOLANGCI) run --build-tags e2e,deploy ./e2e/deploy/... ./bench/hostile
 	cd bench/peers && $(GOLANGCI) run ./...
 
 .PHONY: help-all
@@ -154,7 +160,7 @@ RACE_FILTER ?= .
 
 .PHONY: race
 race: ## make test and make realtime under the race detector (needs a C compiler)
-	CGO_ENABLED=1 go test -race -vet=off -p $(AT_ONCE) $$(go list ./... | grep -Ev '/($(NO_RACE))$$' | grep -E $(RACE_FILTER))
+	CGO_ENABLED=1 go test -race -vet=off -p $(AT_ONCE) $$($(LIST_GO_ONLY) | grep -Ev '/($(NO_RACE))$$' | grep -E $(RACE_FILTER))
 
 .PHONY: race-cluster
 race-cluster: ## crashes and cluster faults with 1 and 4 loops under the race detector (root, /dev/fuse, iproute2, a C compiler)
@@ -162,7 +168,7 @@ race-cluster: ## crashes and cluster faults with 1 and 4 loops under the race de
 	rm -rf bin/races && mkdir bin/races
 	for loops in 1 4; do \
 		ROOKERY_BIN="$(CURDIR)/bin/rookery-race" ROOKERY_LOOPS=$$loops ROOKERY_SHARDS=8 GORACE='log_path="$(CURDIR)/bin/races/node"' \
-		go test -tags e2e -count=1 -timeout 1h -v -run "^Test(Crashes|ClusterCampaign)$$/^loops=$$loops$$" $(E2E_FLAGS) ./e2e || exit 1; \
+		go test -p 1 -timeout 1h -v -run "^Test(Crashes|ClusterCampaign)$$/^loops=$$loops$$" $(E2E_FLAGS) ./e2e/crashes ./e2e/failover || exit 1; \
 	done
 	! grep -rh '' bin/races
 
@@ -178,12 +184,14 @@ mutants: ## prove that tests catch the bugs in e2e/mutants (MUTANTS="NAME..." fo
 fuzz-short: ## every fuzzer for a moment (FUZZTIME=2000x)
 	.ci/fuzz $(FUZZTIME)
 
+# The subjects build these themselves. Building them first keeps that work from slowing tests that already run.
 .PHONY: e2e-setup
 e2e-setup: build e2e/agents/node_modules web/node_modules
 
+# The tests mostly wait, so two subjects run at once, each with four tests.
 .PHONY: e2e
-e2e: e2e-setup ## the real binary, other people's clients, and kill -9
-	go test -tags e2e -count=1 -timeout 1h -parallel 4 $(E2E_FLAGS) ./e2e ./e2e/faultfs
+e2e: e2e-setup ## the real binary, other people's clients, and kill -9; PACKAGES=./e2e/backup TESTS=TestName chooses some
+	$(GO_TEST) -p 2 -parallel 4 -timeout 1h $(E2E_FLAGS) $(or $(PACKAGES),$(E2E_SUBJECTS))
 
 .PHONY: hostile
 hostile: build ## the real binary against attackers: its memory stays bounded
@@ -215,29 +223,29 @@ torture: torture-test torture-node ## the next two, a large encrypted group in t
 
 .PHONY: torture-test
 torture-test: build ## unit tests, simulation, fuzzers and hostile clients with their long counts
-	ROOKERY_TORTURE=1 go test -count=1 -timeout 1h ./...
+	ROOKERY_TORTURE=1 go test -count=1 -timeout 1h $(GO_ONLY)
 	.ci/simulate $(call scaled,2000) $(TEST_SEED)
 	.ci/fuzz $(call scaled,50000)x
 	ROOKERY_TORTURE=1 go test -tags e2e -count=1 -timeout 1h ./bench/hostile
 
 .PHONY: torture-node
-torture-node: build e2e-setup ## faults injected into one real node, for an hour or two (root, /dev/fuse, Node.js)
+torture-node: e2e-setup ## faults injected into one real node, for an hour or two (root, /dev/fuse, Node.js)
 	E2E_ROUNDS=$(call scaled,1000) E2E_CUTS=$(call scaled,3000) E2E_FLIPS=$(call scaled,3000) E2E_RESTORES=$(call scaled,100) \
 	E2E_DISK_ROUNDS=$(call scaled,25) E2E_CLOCK_ROUNDS=$(call scaled,25) E2E_PAUSE=30 \
-	go test -tags e2e -count=1 -timeout 4h -v -run 'RestoreCampaign|Crashes|PowerCuts|Disk|Paused|Clock|Flips' $(E2E_FLAGS) ./e2e
+	go test -p 1 -timeout 4h -v -run 'RestoreCampaign|Crashes|PowerCuts|Disk|Paused|Clock|Flips' $(E2E_FLAGS) $(E2E_SUBJECTS)
 
 .PHONY: torture-cluster
 torture-cluster: build ## mixed faults injected into a real cluster, for an hour or two (root, /dev/fuse, iproute2)
 	ROOKERY_TORTURE=1 E2E_FAULTS=$(call scaled,500) E2E_CLUSTER_ROUNDS=$(call scaled,100) E2E_CUT_ROUNDS=$(call scaled,100) \
-	go test -tags e2e -count=1 -timeout 4h -v -run 'TestCluster' $(E2E_FLAGS) ./e2e
+	go test -p 1 -timeout 4h -v -run 'TestCluster' $(E2E_FLAGS) $(E2E_SUBJECTS)
 
 ##@ Static checks
 
 .PHONY: vet
-vet: ## go vet, with the end-to-end tests
+vet: ## go vet, also on the tests that have a build tag
 	go vet ./...
 	CGO_ENABLED=1 go vet ./cmd/librookery
-	go vet -tags e2e,deploy ./e2e/... ./bench/hostile
+	go vet -tags e2e,deploy ./e2e/deploy/... ./bench/hostile
 	go vet -C bench/peers ./...
 
 .PHONY: format-check

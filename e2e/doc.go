@@ -1,30 +1,27 @@
-// Package e2e tests the real binary with third-party clients: npm's ws, Python's websockets, a
-// browser, and github.com/coder/websocket. It imports no server code, and relies only on
-// docs/protocol.md.
+// Package e2e holds the end-to-end tests, in one package for each subject. They run the real binary,
+// import no server code, and rely only on the documented protocol.
 //
-// The tests have the build tag e2e; `make e2e` builds and installs what they need. They wait for
-// conditions rather than for fixed times, and every wait has a timeout. The server's log goes to a
-// file and is shown when a test fails.
+//   - messaging: accounts, groups, channels, push, webhooks and the server API
+//   - media: uploads, downloads and takedowns
+//   - clients: the terminal chat, the examples and third-party libraries
+//   - openapi: REST against docs/openapi.yaml, and malformed requests
+//   - operations: settings, signals, certificates and the admin API
+//   - backup: backups and restores
+//   - crashes: kill -9, power cuts and faulty disks on one node
+//   - cluster: forming a cluster, and adding, replacing and removing nodes
+//   - failover: a cluster under crashes, partitions and wrong clocks
+//   - upgrade: the upgrade from the last release
+//   - oldreleases: the data, clusters and SDKs of earlier releases
+//   - deploy: the container image and the SDKs' packages (build tag deploy)
 //
-//   - TestForeignClients: one scenario, written in Go and run by the processes
-//     in agents/, with each library in each role.
-//   - TestExamples: the programs in examples/, started as a new user would.
-//   - TestChat, TestChatByLines: two users in two terminals (tmux), compared
-//     with a recorded session; and the same in line mode through pipes.
-//   - TestOpenAPIWalk, TestOpenAPIFuzz, TestHTTPFuzz, TestHandshakeFuzz: REST as
-//     docs/openapi.yaml specifies it, and malformed requests. Package openapitest
-//     checks these, and the REST exchanges of the other tests.
-//   - TestCrashes: repeated kill -9 while devices send, read, ack and
-//     reconnect; package history checks what the clients saw.
-//   - TestPowerCuts, TestDiskFails, TestSlowDisk, TestPausedProcess, TestFlips:
-//     the same checks on a disk that loses unsynced data, fills up, fails, stalls
-//     and flips bits (package faultfs, using FUSE), and on a paused process.
-//   - TestCluster...: the same checks on several nodes that are killed, paused,
-//     partitioned, replaced and removed. TestClusterCampaign combines these faults.
-//   - TestUpgradeFrom...: the same checks while a cluster of each release in .ci/releases.txt
-//     is upgraded, and one of the last release also rolled back. TestClusterUpgrade adds what finalize refuses.
-//   - TestPackage...: each SDK's package of `make release` is installed outside the checkout,
-//     and its README's bot answers. `make release-check` runs these.
+// `go test ./e2e/NAME` runs one subject, and builds the binary and the npm modules that it needs.
+// `make e2e` runs all but deploy. The subjects need Linux, and skip under -short. CONTRIBUTING.md lists the
+// programs that they use. A server's log is shown when its test fails.
 //
-// `make torture` and `make torture-cluster` run the tests with faults for much longer.
+// The subjects share internal/harness, which runs nodes and talks to them, and internal/traffic, which keeps
+// clients talking during faults. Package history checks what those clients saw, package openapitest checks every
+// REST exchange, and package faultfs is a faulty disk. The folder agents holds clients in JavaScript and Python.
+//
+// The packages sim, costs, formats and library run the server's code in their own process, so `make test`
+// includes them. The folder mutants holds known bugs that tests must catch.
 package e2e

@@ -58,7 +58,7 @@ func startServer(t *testing.T, more ...string) *server {
 		}
 	}
 	if _, err := os.Stat(binary); err != nil {
-		t.Fatal("bin/rookery is missing: run `make build`, or the tests by `make e2e`")
+		t.Fatal("bin/rookery is missing: run `make build`, or the tests by `make hostile`")
 	}
 	dir := t.TempDir()
 	l, err := net.Listen("tcp", "127.0.0.1:0")

@@ -20,7 +20,7 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// fakeBucket serves what a real S3 server cannot be made to do. Package e2e tests with a real one.
+// fakeBucket serves what a real S3 server cannot be made to do. Package e2e/media tests with a real one.
 func fakeBucket(t *testing.T, handler http.HandlerFunc) *Bucket {
 	t.Helper()
 	server := httptest.NewServer(handler)

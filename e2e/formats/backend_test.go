@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// From level 5 on, a fixture holds an API key, its users and a mute. TestReleasedJobsRun in e2e
+// From level 5 on, a fixture holds an API key, its users and a mute. TestReleasedJobsRun in e2e/upgrade
 // checks its webhook jobs, which expire, and its push target.
 func TestReleasedBackendsOpen(t *testing.T) {
 	t.Parallel()

@@ -4,6 +4,6 @@
 // The archives in testdata were written by the commits in their names, with
 // the generate.sh beside them. Never change one. A new format or feature level adds one.
 //
-// No test may depend on today's date. Rows that expire are checked in package e2e, which sets the
+// No test may depend on today's date. Rows that expire are checked in e2e/upgrade, which sets the
 // node's clock to the time of the fixture.
 package formats

@@ -6,7 +6,7 @@ import (
 )
 
 // From level 4 on, a fixture holds files and contacts. Its status posts last only a day, so
-// TestReleasedStatusPostsOpen in e2e reads them with the clock set back.
+// TestReleasedStatusPostsOpen in e2e/upgrade reads them with the clock set back.
 func TestReleasedMediaAndContactsOpen(t *testing.T) {
 	t.Parallel()
 	eachFixture(t, "testdata/*-level[4-9]-*.tar.gz", func(s *server, _ string) {

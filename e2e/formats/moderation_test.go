@@ -8,7 +8,7 @@ import (
 )
 
 // The rows of one set of users are in Badger, and those of another in the log.
-// TestReleasedReportsAndRewritesOpen in e2e checks the rows that expire.
+// TestReleasedReportsAndRewritesOpen in e2e/upgrade checks the rows that expire.
 func TestModerationOpens(t *testing.T) {
 	t.Parallel()
 	const hidden, rewritten = `"aGlkZGVu"`, `"Kioq"`

@@ -12,7 +12,7 @@ import (
 )
 
 // The rows of one set of users are in Badger, and those of another in the log.
-// TestReleasedVerdictsOpen in e2e checks the reports, which expire.
+// TestReleasedVerdictsOpen in e2e/upgrade checks the reports, which expire.
 func TestPurgesAndEvictionsOpen(t *testing.T) {
 	t.Parallel()
 	eachFixture(t, "testdata/*-purges-*.tar.gz", func(s *server, dir string) {

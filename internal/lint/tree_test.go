@@ -86,7 +86,7 @@ func parseSource(name string, text []byte) (*source, error) {
 	}
 	return &source{
 		path: name, dir: path.Dir(name),
-		test:      strings.HasSuffix(name, "_test.go") || strings.HasSuffix(path.Dir(name), "test"),
+		test:      strings.HasSuffix(name, "_test.go") || strings.HasSuffix(path.Dir(name), "test") || under(path.Dir(name), "e2e/internal"),
 		generated: ast.IsGenerated(file),
 		lines:     bytes.Count(text, []byte("\n")),
 		fset:      fset, ast: file,

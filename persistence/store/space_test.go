@@ -13,7 +13,7 @@ import (
 )
 
 // A node that has used up its reserve serves, so it must be able to start again. TestStartOnANearlyFullDisk
-// in e2e has a disk that is too full for that.
+// in e2e/crashes has a disk that is too full for that.
 func TestOpenNeedsNoReserve(t *testing.T) {
 	s, err := Open(Config{
 		Dir: t.TempDir(), Logger: slog.New(slog.NewTextHandler(io.Discard, nil)), Metrics: NewMetrics(prometheus.NewRegistry()),

@@ -1,4 +1,4 @@
-// Verifies recorded webhook requests with the standard's own library, for the Go test in e2e/.
+// Verifies recorded webhook requests with the standard's own library, for the Go test in e2e/messaging.
 // It reads the secret and the requests as JSON on standard input, and prints how many passed.
 import { readFileSync } from "node:fs";
 import { Webhook } from "standardwebhooks";

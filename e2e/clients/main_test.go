@@ -1,0 +1,11 @@
+//go:build linux
+
+package clients
+
+import (
+	"testing"
+
+	"github.com/rookery-im/rookery/e2e/internal/harness"
+)
+
+func TestMain(m *testing.M) { harness.Main(m) }

@@ -1,0 +1,51 @@
+//go:build linux
+
+package messaging
+
+import (
+	"testing"
+
+	"github.com/rookery-im/rookery/e2e/internal/harness"
+	"github.com/rookery-im/rookery/e2e/internal/traffic"
+)
+
+// An acked message and a deleted account leave the disk of an idle node, although it was
+// killed before it could erase them. A message that one device has not acked stays.
+func TestErasure(t *testing.T) {
+	t.Parallel()
+	s := harness.StartServer(t, "--shards", "4", "--checkpoint-every", "50ms")
+	p := traffic.Plant(t, s)
+	p.AwaitOnDisk(s)
+	p.Remove()
+	s.Kill()
+	s.Extra = []string{"--erase-within", "2s"}
+	s.Restart()
+	p.AwaitErased(s)
+	s.Kill()
+	s.Restart()
+	p.WantKept()
+}
+
+// Two nodes erase although the third is down. It erases too once it has caught up, which
+// takes a snapshot because their logs are gone.
+func TestErasureWithADeadFollower(t *testing.T) {
+	t.Parallel()
+	c := harness.StartCluster(t, 3, "--shards", "2", "--checkpoint-every", "50ms")
+	p := traffic.Plant(t, c.Nodes[0])
+	for _, s := range c.Nodes {
+		p.AwaitOnDisk(s)
+	}
+	for _, s := range c.Nodes {
+		s.Kill()
+		s.Extra = []string{"--erase-within", "4s"}
+	}
+	c.Nodes[0].Start()
+	c.Nodes[1].Restart()
+	c.Nodes[0].WaitReady()
+	p.Remove()
+	p.AwaitErased(c.Nodes[0])
+	p.AwaitErased(c.Nodes[1])
+	c.Nodes[2].Restart()
+	p.AwaitErased(c.Nodes[2])
+	p.WantKept()
+}

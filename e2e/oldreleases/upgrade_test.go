@@ -1,0 +1,77 @@
+//go:build linux
+
+package oldreleases
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/rookery-im/rookery/e2e/internal/harness"
+	"github.com/rookery-im/rookery/e2e/internal/traffic"
+)
+
+// The same holds for a cluster that runs the last release, and was never finalized after release 0.5.
+func TestUpgradeFromLastReleaseBelowItsLevel(t *testing.T) {
+	u := traffic.StartUpgrade(t, "0.5")
+	stop := u.Action()
+	u.Cluster.RestartAllAs(harness.LastRelease(t).Server(t))
+	u.Talk("unfinalized")
+	u.RollForthAndBack()
+	u.Finalize(stop)
+}
+
+// An operator may skip releases, and then stops the whole cluster. Here its nodes crash instead, so that the
+// current binary has to replay the release's log.
+func TestUpgradeFromEarlierReleases(t *testing.T) {
+	all := harness.Releases(t)
+	for _, r := range all[:len(all)-1] {
+		t.Run(string(r), func(t *testing.T) {
+			u := traffic.StartUpgrade(t, r)
+			stop := u.Action()
+			u.Talk("released")
+			u.Cluster.RestartAllAs(harness.Binary())
+			u.Finalize(stop)
+		})
+	}
+}
+
+// An operator upgrades one node of an older cluster, as `apt upgrade` does. That node says what it waits
+// for, the others go on, and the cluster rises once the operator has done as told.
+func TestUpgradedNodeWaitsForOlderOnes(t *testing.T) {
+	t.Parallel()
+	c := &harness.Cluster{T: t, Begin: harness.Running(harness.Release("0.5").Server(t))}
+	for range 3 {
+		c.Add("--shards", "4")
+	}
+	c.AwaitReplicated()
+	tokens := c.People(1, "founder", "member")
+
+	last := c.Nodes[2]
+	last.Stop()
+	before := len(last.Logged())
+	saysUp := func() bool { return strings.Contains(last.Logged()[before:], "Rookery is up") }
+	last.Begin = harness.Running(harness.Binary())
+	last.Start()
+	last.AwaitLogged("Waiting to serve")
+	last.AwaitStatus("waits until its cluster has risen from feature level 10")
+	harness.Eventually(t, "the log names the old members", func() error {
+		if log := last.LogTail(); !strings.Contains(log, "waits for members that run release 0.6 or older") {
+			return errors.New(log)
+		}
+		return nil
+	})
+	harness.ExpectGroupChat(c.Nodes[0], c.Nodes[1], tokens["founder/1"], tokens["member/1"])
+	if saysUp() {
+		t.Error("the waiting node says that it is up")
+	}
+
+	c.RestartAllAs(harness.Binary())
+	harness.ExpectGroupChat(last, c.Nodes[0], tokens["founder/1"], tokens["member/1"])
+	harness.Eventually(t, "the node says that it is up", func() error {
+		if !saysUp() {
+			return errors.New(last.LogTail())
+		}
+		return nil
+	})
+}
