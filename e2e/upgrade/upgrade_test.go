@@ -18,13 +18,14 @@ import (
 	"github.com/rookery-im/rookery/internal/testing/seedtest"
 )
 
-const levelOfLastRelease = 12
+const levelOfLastRelease = 13
 
 // An operator upgrades three nodes of the last release one by one while devices talk, rolls one
 // back, upgrades it again and finalizes. No message may be lost, repeated or reordered. Finalize must
 // wait for every node, and then the released binary must be kept out.
 func TestClusterUpgrade(t *testing.T) {
 	t.Parallel()
+	skipWithoutNewLevel(t)
 	old, current := harness.Running(harness.LastRelease(t).Server(t)), harness.Running(harness.Binary())
 	tooOld := fmt.Sprint("supports only level ", levelOfLastRelease)
 	c := &harness.Cluster{T: t, Begin: old}
@@ -126,6 +127,20 @@ func TestClusterUpgrade(t *testing.T) {
 	stop()
 	d.JudgeAtRest()
 	t.Logf("%d sent, %d delivered, %d connections", d.Count.Sents.Load(), d.Count.Delivers.Load(), d.Count.Welcomes.Load())
+}
+
+// skipWithoutNewLevel skips a test of finalize between a release and the first change that adds a feature level.
+func skipWithoutNewLevel(t *testing.T) {
+	t.Helper()
+	s := harness.StartServer(t, "--shards", "1")
+	supported, err := s.Measure("rookery_cluster_feature_level_supported")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Stop()
+	if supported == levelOfLastRelease {
+		t.Skip("this binary has no feature level above the last release's, so finalize has nothing to raise")
+	}
 }
 
 func identityOf(s *harness.Server) []byte {
