@@ -52,6 +52,7 @@ BENCH    ?= .
 PACKAGES ?=
 TESTS    ?=
 E2E_FLAGS ?=
+E2E_WITHOUT ?=
 REPEAT_SECONDS ?= 180
 
 # The race detector would only slow these packages: they run in one goroutine, or only read fixtures.
@@ -191,7 +192,7 @@ e2e-setup: build e2e/agents/node_modules web/node_modules
 # The tests mostly wait, so two subjects run at once, each with four tests.
 .PHONY: e2e
 e2e: e2e-setup ## the real binary, other people's clients, and kill -9; PACKAGES=./e2e/backup TESTS=TestName chooses some
-	$(GO_TEST) -p 2 -parallel 4 -timeout 1h $(E2E_FLAGS) $(or $(PACKAGES),$(E2E_SUBJECTS))
+	$(GO_TEST) -p 2 -parallel 4 -timeout 1h $(E2E_FLAGS) $(filter-out $(E2E_WITHOUT),$(or $(PACKAGES),$(E2E_SUBJECTS)))
 
 .PHONY: hostile
 hostile: build ## the real binary against attackers: its memory stays bounded
