@@ -86,9 +86,8 @@ type Attachment struct {
 //
 // So do these files, unless Kind is KindDocument:
 //
-//   - TIFF, raw photos, JPEG XL, JPEG 2000, Photoshop, AVI, AVCHD, MPEG-TS, MPEG-PS and MXF;
-//   - WebM, Matroska, MP3, Ogg, FLAC, WAV, AIFF, CAF, Windows Media and FLV, if the first or last MiB
-//     has a location's tag;
+//   - TIFF, raw photos, JPEG XL, JPEG 2000, Photoshop, AVI, AVCHD, MPEG-TS, MPEG-PS, MXF, Windows Media and FLV;
+//   - WebM, Matroska, MP3, Ogg, FLAC, WAV, AIFF and CAF, if the first or last MiB has a location's tag;
 //   - a photo or video of an unknown format.
 //
 // # Transfers
@@ -145,22 +144,8 @@ func (c *Client) uploadAttachment(ctx context.Context, a *Attachment) (*contentp
 		a.Data, a.Size, a.Name = file, info.Size(), cmp.Or(a.Name, filepath.Base(a.Path))
 	}
 	a.Name = safeFileName(a.Name)
-	unchanged := a.Kind == KindDocument
-	isImage, err := a.detect()
-	if err != nil {
+	if err := c.prepareFile(a); err != nil {
 		return nil, err
-	}
-	if a.Kind == KindImage || isImage && !unchanged {
-		c.converting.Lock()
-		err := a.convertImage()
-		c.converting.Unlock()
-		if err != nil {
-			return nil, err
-		}
-	} else if !unchanged {
-		if err := a.removeLocation(); err != nil {
-			return nil, err
-		}
 	}
 	m := &contentpb.Media{
 		ContentType: a.ContentType, Size: uint64(a.Size), Name: a.Name, Caption: a.Caption, Thumbnail: a.Thumbnail,
@@ -172,6 +157,21 @@ func (c *Client) uploadAttachment(ctx context.Context, a *Attachment) (*contentp
 	}
 	m.Id, m.Sha256, err = c.uploadFile(ctx, a, m.GetKey())
 	return m, err
+}
+
+// prepareFile chooses the kind unless one is given, and removes the location unless the program sends a document.
+func (c *Client) prepareFile(a *Attachment) error {
+	unchanged := a.Kind == KindDocument
+	isImage, err := a.detect()
+	switch {
+	case err != nil, unchanged:
+		return err
+	case isImage, a.Kind == KindImage:
+		c.converting.Lock()
+		defer c.converting.Unlock()
+		return a.convertImage()
+	}
+	return a.removeLocation()
 }
 
 func (a *Attachment) check() error {

@@ -67,8 +67,9 @@ func (f *file) find(b box, path ...string) box {
 	return b
 }
 
-func named(all []box, name string) box {
-	if i := slices.IndexFunc(all, func(b box) bool { return b.name == name }); i >= 0 {
+// named returns the first box that has one of the names.
+func named(all []box, names ...string) box {
+	if i := slices.IndexFunc(all, func(b box) bool { return slices.Contains(names, b.name) }); i >= 0 {
 		return all[i]
 	}
 	return box{}

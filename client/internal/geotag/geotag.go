@@ -3,6 +3,8 @@
 //
 // Metadata is overwritten while the file is read. Every offset in the file therefore stays
 // valid, and a video is never held in memory.
+//
+// The TypeScript SDK has the same rules. Both run the cases of sdk/conformance/locations.txt.
 package geotag
 
 import (
@@ -29,30 +31,28 @@ var uncleanable = []string{
 	"II*\x00", "MM\x00*", "II+\x00", "MM\x00+", // TIFF, and the raw photos based on it
 	"IIRO", "IIRS", "MMOR", "IIU\x00", "II\x1a\x00", "FUJIFILMCCD", "FOVb", "\x00MRM", // other raw photos
 	"\x00\x00\x00\x0cJXL ", "\x00\x00\x00\x0cjP  ", "8BPS", // JPEG XL, JPEG 2000 and Photoshop
-	"\x00\x00\x01\xba", "\x06\x0e\x2b\x34", // MPEG-PS and MXF
+	"\x00\x00\x01\xba", "\x06\x0e\x2b\x34", "\x30\x26\xb2\x75", "FLV\x01", // MPEG-PS, MXF, Windows Media and FLV
+	"\x89PNG", // with a damaged signature, or package picture would have taken it
 }
 
-// taggedRecordings begin Matroska and WebM, MP3 and AAC, Ogg, FLAC, WAV and AIFF.
-var taggedRecordings = []string{"\x1a\x45\xdf\xa3", "ID3", "OggS", "fLaC", "RIFF", "RF64", "BW64", "FORM"}
-
-// barelyTagged begin CAF, Windows Media and Flash video, where nothing marks a string as the name of a tag.
-var barelyTagged = []string{"caff", "\x30\x26\xb2\x75", "FLV\x01"}
+// taggedRecordings begin Matroska and WebM, MP3 and AAC, Ogg, FLAC, WAV, AIFF and CAF.
+var taggedRecordings = []string{"\x1a\x45\xdf\xa3", "ID3", "OggS", "fLaC", "RIFF", "RF64", "BW64", "FORM", "caff"}
 
 // Strip returns a file of the same size without its metadata. It is not for the images that package picture converts.
 func Strip(data io.ReaderAt, size int64) (io.ReaderAt, error) {
 	f := &file{data: data, size: size}
-	head := f.read(0, min(size, 12))
-	begins := func(magic string) bool { return bytes.HasPrefix(head, []byte(magic)) }
+	head := make([]byte, 12)
+	n := copy(head, f.read(0, min(size, 12)))
+	begins := func(magic string) bool { return bytes.HasPrefix(head[:n], []byte(magic)) }
 	switch {
-	case len(head) < 12:
 	case slices.ContainsFunc(uncleanable, begins), string(head[4:]) == "ftypcrx ": // Canon's raw format
+		f.check(false)
+	case begins("RIFF") && string(head[8:]) == "WEBP": // damaged, or package picture would have taken it
 		f.check(false)
 	case begins("RIFF") && string(head[8:]) == "AVI ", f.isTransportStream(): // cameras write the place between or into the frames
 		f.check(false)
 	case slices.ContainsFunc(taggedRecordings, begins):
-		f.check(!f.hasLocationTag(false))
-	case slices.ContainsFunc(barelyTagged, begins):
-		f.check(!f.hasLocationTag(true))
+		f.check(!f.hasLocationTag())
 	case string(head[4:8]) == "mdat", head[0] == 0 && slices.Contains([]string{"ftyp", "moov", "wide", "free", "skip"}, string(head[4:8])):
 		f.stripBoxes()
 		f.sortBlanks()
@@ -65,17 +65,19 @@ func Strip(data io.ReaderAt, size int64) (io.ReaderAt, error) {
 	return f, f.err
 }
 
+// sortBlanks also refuses blanks that overlap.
 func (f *file) sortBlanks() {
+	f.blanks = slices.DeleteFunc(f.blanks, func(b blank) bool { return b.from == b.to })
 	slices.SortFunc(f.blanks, func(a, b blank) int { return cmp.Compare(a.from, b.from) })
-	for i := 1; i < len(f.blanks); i++ { // ReadAt needs the ends in order too
-		f.check(f.blanks[i-1].to <= f.blanks[i].to)
+	for i := 1; i < len(f.blanks); i++ {
+		f.check(f.blanks[i-1].to <= f.blanks[i].from)
 	}
 }
 
 // isTransportStream recognizes MPEG-TS by the first byte of its packets. AVCHD puts a time before each.
 func (f *file) isTransportStream() bool {
 	const packets, packetBytes, timeBytes, syncByte = 4, 188, 4, 0x47
-	head := f.read(0, min(f.size, packets*(timeBytes+packetBytes)))
+	head := f.read(0, min(f.size, 1<<10))
 	return bytes.Contains(head, []byte{0}) && slices.ContainsFunc([]int{0, timeBytes}, func(prefix int) bool { // a text has no zero
 		for i := range packets {
 			if at := prefix + i*(prefix+packetBytes); at >= len(head) || head[at] != syncByte {

@@ -42,9 +42,9 @@ func (f *file) blankUnused(mdats []box) {
 // eachChunk visits a track's data, which lies in chunks between those of other tracks.
 func (f *file) eachChunk(track box, visit func(span)) {
 	table := f.children(f.find(track, "mdia", "minf", "stbl"), 0)
-	chunks, offsetWidth := named(table, "stco"), int64(4)
-	if chunks == (box{}) {
-		chunks, offsetWidth = named(table, "co64"), 8
+	chunks, offsetWidth := named(table, "stco", "co64"), int64(4)
+	if chunks.name == "co64" {
+		offsetWidth = 8
 	}
 	offsets, runs := f.fields(chunks), f.fields(named(table, "stsc"))
 	offsets.version()
@@ -69,12 +69,12 @@ func (f *file) eachChunk(track box, visit func(span)) {
 
 // sampleSizes returns a function that gives the bytes of a track's next samples.
 func (f *file) sampleSizes(track box, table []box) func(samples int64) int64 {
-	compact := named(table, "stz2")
-	sizes := f.fields(cmp.Or(compact, named(table, "stsz")))
+	sizeBox := named(table, "stsz", "stz2")
+	sizes := f.fields(sizeBox)
 	sizes.version()
 	fixedSize, _ := sizes.number(4), sizes.number(4)
 	width := int64(4)
-	if compact != (box{}) {
+	if sizeBox.name == "stz2" {
 		fixedSize, width = 0, fixedSize&0xff/8
 		f.check(width > 0)
 	}

@@ -8,7 +8,7 @@ import (
 // tagBytes at either end of a recording are searched for a location's tag.
 const tagBytes = 1 << 20
 
-// Parts of the patterns below, which match text from readEnds.
+// Parts of the patterns below, which match the results of upperText.
 const (
 	placeWord = `(LOCATION|LATITUDE|GPSCOORD|GPSPOSITION)`
 	nameChars = `[\w .:/-]*`
@@ -21,7 +21,7 @@ var (
 	placeTag = regexp.MustCompile(`(?s)` + strings.Join([]string{
 		`\x00` + nameChars + placeWord + nameChars + `=`,                              // a Vorbis comment, after its length
 		`\x45\xa3.` + nameChars + placeWord,                                           // Matroska's TagName
-		`TXXX?.{3,6}[\x00-\x03](\xff\xfe|\xfe\xff\x00)?\x00?` + nameChars + placeWord, // the description of an ID3 text
+		`TXXX?.{3,6}[\x00-\x03](\xff\xfe|\xfe\xff)?\x00{0,2}` + nameChars + placeWord, // the description of an ID3 text
 		`<[\w:]*` + placeWord,                                                         // an element of XMP or iXML
 		`:\w*` + placeWord + `\w*=["']`,                                               // an attribute of XMP
 		placeWord + `\w*[\x00 :=]+[-+NS]?\d{1,3}\.\d{3}`,
@@ -30,32 +30,35 @@ var (
 	// textTrack finds the CodecID of a Matroska track of subtitles or metadata, where dashboard cameras write their route.
 	textTrack = regexp.MustCompile(`(?s)\x86.(S_TEXT/|D_WEBVTT/)`)
 
-	// barePlaceTag is for formats that write names as they write values. It takes a string that is only such a name.
-	barePlaceTag = regexp.MustCompile(`[\x00-\x1f][^A-Z]?(\w+[_.:/]|GPS|GEO)*` + placeWord + `(INATES|[_.:/-][\w.:/-]+)?[\x00-\x1f]`)
+	// barePlaceTag is for CAF, which writes names as it writes values. It takes a string that is only such a name.
+	barePlaceTag = regexp.MustCompile(`[\x00-\x1f][^A-Z]?([\w.:/]*[_.:/])?(GPS|GEO){0,2}` + placeWord + `(INATES|[_.:/-][\w.:/-]+)?[\x00-\x1f]`)
 )
 
-// hasLocationTag searches the ends of a recording for a location's tag, or a track that may hold one. bareNames chooses barePlaceTag too.
-func (f *file) hasLocationTag(bareNames bool) bool {
-	text := f.readEnds()
+// hasLocationTag searches the ends of a recording for a location's tag, or a track that may hold one.
+func (f *file) hasLocationTag() bool {
+	n := min(f.size, tagBytes)
+	tail := max(n, f.size-n)
+	ends := append(f.read(0, n), f.read(tail, f.size-tail)...)
+	text := upperText(ends, false)
 	if strings.HasPrefix(text, "\u001a\u0045\u00df\u00a3") && textTrack.MatchString(text) {
 		return true
 	}
-	if !anyPlaceWord.MatchString(text) {
-		return false
+
+	isCAF := strings.HasPrefix(text, "CAFF")
+	hasTag := func(text string) bool {
+		return anyPlaceWord.MatchString(text) && (placeTag.MatchString(text) || isCAF && barePlaceTag.MatchString(text))
 	}
-	return placeTag.MatchString(text) || bareNames && barePlaceTag.MatchString(text)
+	return hasTag(text) || hasTag(upperText(ends, true)) // a value of one character looks like UTF-16 too
 }
 
-// readEnds returns one character for each byte, with ASCII in upper case and UTF-16 narrowed to ASCII.
-func (f *file) readEnds() string {
-	n := min(f.size, tagBytes)
-	ends := append(f.read(0, n), f.read(f.size-n, n)...)
+// upperText returns one character for each byte, with ASCII in upper case. It can narrow UTF-16 to ASCII.
+func upperText(data []byte, narrow bool) string {
 	var text strings.Builder
-	for i, b := range ends {
+	for i, b := range data {
 		switch {
 		case b >= 'a' && b <= 'z':
 			text.WriteByte(b - 'a' + 'A')
-		case b != 0 || !withinUTF16(ends, i):
+		case b != 0 || !narrow || !withinUTF16(data, i):
 			text.WriteRune(rune(b))
 		}
 	}

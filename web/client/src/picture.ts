@@ -41,7 +41,7 @@ export async function prepareFile(file: Blob, given?: MediaType): Promise<Prepar
 
   const { file: cleaned, state, damaged } = await removeLocation(file);
   if (damaged) throw new RookeryError("may_hold_location", "the file is damaged or in a rare form of its format, so its location cannot be removed; send it as a document");
-  const isFromCamera = type === "video" || (claimed === "image" && !drawing.test(file.type));
+  const isFromCamera = type === "video" || (claimed === "image" && !drawing.test(bareType(file.type)));
   if (state === "uncleanable" || (state === "unknown" && isFromCamera)) {
     throw new RookeryError("may_hold_location", "the file may record where it was made, and its format cannot be cleaned; send it as a document");
   }

@@ -1,4 +1,4 @@
-// No photo or recording keeps its location, or else it is refused. The files are those of the Go SDK's tests.
+// This SDK cleans an image without decoding it, unlike the Go SDK. locations.test.ts has the rules that both share.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -55,53 +55,17 @@ test("a photo that is cut short keeps the pixels that it has", async () => {
   assert.equal(await cleaned(baselineJpeg().slice(0, -7)), `${whole.slice(0, -7)}\xff\xd9`);
 });
 
-test("a format that can be cleaned is refused if it is damaged", async () => {
+test("a photo is refused if its pixels cannot be told from a trailer", async () => {
   const unended = `${photo.slice(0, -2)}Berlin`;
   const strayMarker = `${baselineJpeg().slice(0, -20)}\0\xff\x19${baselineJpeg().slice(-17)}`;
-  for (const file of [photo.slice(0, 600), unended, strayMarker, fixture("animated.png", "picture").slice(0, -20)]) {
-    await assert.rejects(prepareFile(blob(file)), { code: "bad_image" });
-    await assert.rejects(prepareFile(blob(file), "video"), { code: "may_hold_location" });
-  }
-  for (const file of [fixture("photo.heic").slice(0, 600), fixture("xyz.mov").slice(0, 60)]) await assert.rejects(prepareFile(blob(file)), { code: "may_hold_location" });
+  for (const file of [unended, strayMarker]) await assert.rejects(prepareFile(blob(file)), { code: "bad_image" });
 });
 
-test("a file of boxes loses its items, tags, routes and trailers, and keeps its frames", async () => {
-  const route = fixture("route.mp4");
-  const subtitles = route.replace("\0\0\0\0meta", "\0\0\0\0sbtl");
-  const vendorBox = fixture("xyz.mov").replace("udta", "gps ");
-  const frames = (file: string) => ["\0\0\x01\xb6", "\x28\x01\xaf", "\x12\0\x0a"].map((start) => file.split(start).length);
-  const files = ["photo.heic", "photo.avif", "xyz.mov", "keys.mp4", "fragments.mp4"].map((name) => fixture(name));
-  for (const original of [...files, route, subtitles, vendorBox]) {
-    assert.match(original, place);
-    for (const trailer of ["", "\0\0\0\x0empvdBerlin", "no box at all: Berlin"]) assert.deepEqual(frames(await cleaned(original + trailer)), frames(original));
-  }
-});
-
-test("data that no track refers to goes, however long it is, and every sample stays", async () => {
-  for (const name of ["xyz.mov", "memo.m4a", "sound-fragments.mp4", "pcm.mov", "ima4.mov"]) {
-    const unused = "Berlin".repeat(name === "xyz.mov" ? 1 << 20 : 1);
-    const bytes = Buffer.from(fixture(name), "latin1");
-    const last = bytes.lastIndexOf("mdat") - 4;
-    const end = last + bytes.readUInt32BE(last);
-    bytes.writeUInt32BE(end - last + unused.length, last);
-    const result = await cleaned(bytes.toString("latin1", 0, end) + unused + bytes.toString("latin1", end));
-    assert.ok(result.includes(bytes.toString("latin1", bytes.indexOf("mdat"), end)), name);
-  }
-});
-
-test("what cannot be cleaned is refused, and other files are not", async () => {
-  const refused = (file: string, type?: string) => assert.rejects(prepareFile(blob(file, type)), { code: "may_hold_location" });
-  for (const name of ["camera.avi", "camera.mts", "memo.mp3", "memo.opus", "photo.tiff", "place.webm"]) await refused(fixture(name));
-  await refused(fixture("plain.webm").replace("\x86\x85V_VP9", "\x86\x8bS_TEXT/UTF8"));
-  for (const type of ["video/x-new", "image/x-new"]) await refused("a format of the future", type);
+test("a drawing is sent as a document", async () => {
   assert.equal((await prepareFile(blob("<svg/>", "image/svg+xml"))).type, "document");
-
-  const song = "ID3\x03\0\0\0\0\x01\0TIT2\0\0\0\x30\0\0\0On location\0";
-  for (const file of ["", "The wide streets of Berlin", "G".repeat(1000), song, fixture("plain.webm"), fixture("plain.opus")]) await assert.doesNotReject(prepareFile(blob(file)));
 });
 
-test("a photo is cleaned under any type, and as a thumbnail", async () => {
-  for (const type of [undefined, "image", "video", "audio"] as const) assert.doesNotMatch(await (await prepareFile(blob(photo), type)).file.text(), place);
+test("a thumbnail is cleaned", async () => {
   assert.deepEqual(await cleanThumbnail(Buffer.from(photo, "latin1")), new Uint8Array(Buffer.from(await cleaned(photo), "latin1")));
 });
 

@@ -122,23 +122,44 @@ export function stripPng(bytes: Bytes): Stripped {
   return { parts, animated };
 }
 
-const webpChunks = ["VP8X", "VP8 ", "VP8L", "ALPH", "ANIM", "ANMF", "ICCP"];
+const webpPixels = ["VP8 ", "VP8L", "ALPH"];
+const webpChunks = [...webpPixels, "VP8X", "ANIM", "ICCP"];
 /** Where the VP8X chunk's flags are in the file, and their meanings (RFC 9649, section 2.7). */
 const webpFlags = { at: 20, animated: 0x02, xmp: 0x04, exif: 0x08 };
 
-export function stripWebp(bytes: Bytes): Stripped {
-  const fields = new Fields(bytes, 4, "little");
-  const end = Math.min(bytes.length, 8 + fields.number(4));
-  const parts: Bytes[] = [];
-  let exif: string | undefined;
-  for (fields.skip(4); fields.at < end; ) {
-    const from = fields.at;
+function* riffChunks(bytes: Bytes, from: number, end = bytes.length): Generator<{ name: string; chunk: Bytes }> {
+  for (const fields = new Fields(bytes, 0, "little").skip(from); fields.at < end; ) {
+    const start = fields.at;
     const name = fields.text(4);
     const length = fields.number(4);
     fields.skip(length);
     fields.at += length % 2; // the last chunk may lack its padding
-    if (webpChunks.includes(name)) keep(parts, bytes.subarray(from, fields.at));
-    if (name === "EXIF") exif = onlyOrientation(bytes.subarray(from + 8, fields.at));
+    yield { name, chunk: bytes.subarray(start, fields.at) };
+  }
+}
+
+function riffChunk(name: string, parts: Bytes[]): Bytes[] {
+  const size = parts.reduce((sum, part) => sum + part.length, 0);
+  return [bytesOf(name), bigEndian(size).reverse(), ...parts];
+}
+
+/** A frame of an animation has chunks of its own, after its position and timing. */
+function stripFrame(frame: Bytes): Bytes[] {
+  const firstChunk = 24;
+  const parts = [frame.subarray(8, firstChunk)];
+  for (const { name, chunk } of riffChunks(frame, firstChunk)) if (webpPixels.includes(name)) parts.push(chunk);
+  check(parts.length <= 3); // the colours and their alpha channel
+  return riffChunk("ANMF", parts);
+}
+
+export function stripWebp(bytes: Bytes): Stripped {
+  const end = Math.min(bytes.length, 8 + new Fields(bytes, 4, "little").number(4));
+  const parts: Bytes[] = [];
+  let exif: string | undefined;
+  for (const { name, chunk } of riffChunks(bytes, 12, end)) {
+    if (webpChunks.includes(name)) keep(parts, chunk);
+    if (name === "ANMF") keep(parts, ...stripFrame(chunk));
+    if (name === "EXIF") exif = onlyOrientation(chunk.subarray(8));
   }
   check(parts.length > 0);
 
@@ -146,10 +167,9 @@ export function stripWebp(bytes: Bytes): Stripped {
   if (textAt(bytes, 12, 4) === "VP8X") {
     flags = (bytes[webpFlags.at] ?? 0) & ~(webpFlags.xmp | webpFlags.exif);
     bytes[webpFlags.at] = exif ? flags | webpFlags.exif : flags;
-    if (exif) keep(parts, bytesOf("EXIF"), bigEndian(exif.length).reverse(), bytesOf(exif));
+    if (exif) keep(parts, ...riffChunk("EXIF", [bytesOf(exif)]));
   }
-  const size = parts.reduce((sum, part) => sum + part.length, 4);
-  return { parts: [bytesOf("RIFF"), bigEndian(size).reverse(), bytesOf("WEBP"), ...parts], animated: Boolean(flags & webpFlags.animated) };
+  return { parts: riffChunk("RIFF", [bytesOf("WEBP"), ...parts]), animated: Boolean(flags & webpFlags.animated) };
 }
 
 const gif = { extension: 0x21, frame: 0x2c, trailer: 0x3b, timing: 0xf9, loop: "\x0bNETSCAPE2.0" };

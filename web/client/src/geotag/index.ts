@@ -1,5 +1,5 @@
 // Removes the metadata, and with it the location, from photos and recordings without decoding them.
-// The Go SDK's package geotag has the same rules for files of boxes, and the tests share their files.
+// The Go SDK's package geotag has the same rules. Both run the cases of sdk/conformance/locations.txt.
 import { Blob } from "../blob.js";
 import { read, textAt, Unreadable } from "./bytes.js";
 import { stripGif, stripJpeg, stripPng, stripWebp } from "./images.js";
@@ -16,19 +16,20 @@ export interface Cleaned {
   animated?: boolean;
 }
 
+/* eslint-disable no-control-regex -- the patterns match binary data */
 const images = [
   { type: "image/jpeg", begins: /^\xff\xd8\xff/, strip: stripJpeg },
-  { type: "image/png", begins: /^\x89PNG/, strip: stripPng },
+  { type: "image/png", begins: /^\x89PNG\r\n\x1a\n/, strip: stripPng },
   { type: "image/gif", begins: /^GIF8[79]a/, strip: stripGif },
-  { type: "image/webp", begins: /^RIFF.{4}WEBP/s, strip: stripWebp },
+  { type: "image/webp", begins: /^RIFF.{4}WEBPVP/s, strip: stripWebp },
 ];
 
-/* eslint-disable no-control-regex -- the patterns match binary data */
 const uncleanable = [
   /^(II[*+\x1a]\0|MM\0[*+]|IIR[OS]|MMOR|IIU\0|FUJIFILMCCD|FOVb|\0MRM|.{4}ftypcrx )/s, // TIFF and raw photos
   /^(\0\0\0\x0c(JXL |jP {2})|8BPS)/, // JPEG XL, JPEG 2000 and Photoshop
   /^(RIFF.{4}AVI |\0\0\x01\xba|\x06\x0e\x2b\x34|\x30\x26\xb2\x75|FLV\x01)/s, // AVI, MPEG-PS, MXF, Windows Media and FLV
-  /^(?=.*\0)((G.{187}){4}|(.{4}G.{187}){4})/s, // MPEG-TS and AVCHD; a text has no zero
+  /^(?=.*\0)((G.{187}){3}G|.{4}(G.{191}){3}G)/s, // MPEG-TS and AVCHD; a text has no zero
+  /^(\x89PNG|RIFF.{4}WEBP)/s, // images with a damaged signature
 ];
 const taggedRecording = /^(\x1a\x45\xdf\xa3|ID3|OggS|fLaC|RIFF|RF64|BW64|FORM|caff)/;
 const boxes = /^(.{4}mdat|\0.{3}(ftyp|moov|wide|free|skip))/s;

@@ -40,7 +40,7 @@ class Edits {
 
   /** Notes bytes that a kept track or item refers to. */
   keep(spans: Iterable<Span>): void {
-    for (const span of spans) check(this.#kept.push(span) <= mostSpans);
+    for (const span of spans) check(span.from >= 0 && this.#kept.push(span) <= mostSpans);
   }
 
   blank(blank: Span & Filling): void {
@@ -128,14 +128,15 @@ function freeMetadata(edits: Edits, all: Box[]): void {
 }
 
 /** Returns the new content of a photo's metadata items, by id. */
-function metadataItems(iinf: Box): Map<number, Filling | undefined> {
-  const items = new Map<number, Filling | undefined>();
+function metadataItems(iinf: Box): Map<number, Filling> {
+  const items = new Map<number, Filling>();
   for (const { content } of children(iinf, new Fields(iinf.content).version() > 0 ? 8 : 6)) {
     const fields = new Fields(content);
     const version = fields.version();
     check(version >= 2);
     const id = fields.number(version > 2 ? 4 : 2);
-    items.set(id, emptyItems.get(fields.skip(2).text(4)));
+    const filling = emptyItems.get(fields.skip(2).text(4));
+    if (filling) items.set(id, filling);
   }
   return items;
 }

@@ -4,31 +4,40 @@ import { Blob } from "../blob.js";
 import { read, textAt } from "./bytes.js";
 
 const searchedBytes = 1 << 20;
-const placeWord = /LOCATION|LATITUDE|GPSCOORD|GPSPOSITION/gi;
-/** The CodecID of a Matroska track of subtitles or metadata, where dashboard cameras write their route. */
-const textTrack = /^\x1a\x45\xdf\xa3.*?\x86.(S_TEXT|D_WEBVTT)\//s;
-const contextChars = 80;
+const placeWord = "(?:LOCATION|LATITUDE|GPSCOORD|GPSPOSITION)";
+const nameChars = "[\\w .:/-]*";
 
-/** What stands before and after such a word in the name of a tag. In a title, it counts only before a coordinate. */
-const contexts: { before?: RegExp; after?: RegExp }[] = [
-  { before: /\0[\w .:/-]*$/, after: /^[\w .:/-]*=/ }, // a Vorbis comment
-  { before: /\x45\xa3.[\w .:/-]*$/s }, // Matroska's TagName
-  { before: /TXXX?.{3,6}[\0-\x03](\xff\xfe|\xfe\xff)?\0{0,2}[\w .:/-]*$/s }, // the description of an ID3 text
-  { before: /<[\w:]*$/ }, // an element of XMP or iXML
-  { before: /:\w*$/, after: /^\w*=["']/ }, // an attribute of XMP
-  { after: /^\w*[\0 :=]+[-+NS]?\d{1,3}\.\d{3}/ },
-];
+// A pattern checks the end of a name once, with a lookahead. Otherwise a name that repeats the word would take quadratic time.
+
+/** Finds such a word in the name of a tag. In a value, such as a title, it counts only before a coordinate. */
+const placeTags = [
+  `\0(?=${nameChars}=)${nameChars}${placeWord}`, // a Vorbis comment, after its length
+  `\x45\xa3.${nameChars}${placeWord}`, // Matroska's TagName
+  `TXXX?.{3,6}[\0-\x03](?:\xff\xfe|\xfe\xff)?\0{0,2}${nameChars}${placeWord}`, // the description of an ID3 text
+  `<[\\w:]*${placeWord}`, // an element of XMP or iXML
+  `:(?=\\w*=["'])\\w*${placeWord}`, // an attribute of XMP
+  `\\b(?=\\w*${placeWord})\\w+[\0 :=]+[-+NS]?\\d{1,3}\\.\\d{3}`,
+].map((pattern) => new RegExp(pattern, "is"));
+
+/** CAF writes names as it writes values. This takes a string that is only such a name. */
+const barePlaceTag = new RegExp(`[\0-\x1f][^A-Z]?(?=[\\w.:/-]*[\0-\x1f])(?:[\\w.:/]*[_.:/])?(?:GPS|GEO){0,2}${placeWord}(?:INATES|[_.:/-][\\w.:/-]+)?[\0-\x1f]`, "i");
+
+/** The CodecID of a Matroska track of subtitles or metadata, where dashboard cameras write their route. */
+const textTrack = /^\x1a\x45\xdf\xa3.*?\x86.(S_TEXT|D_WEBVTT)\//is;
+
+/** Drops each zero that lies between two characters of UTF-16. */
+function narrowUtf16(text: string): string {
+  return text.replace(/[ -~]\0(?=[ -~])/g, (pair, at: number) => (text[at - 1] === "\0" || text[at + 3] === "\0" ? pair.charAt(0) : pair));
+}
 
 /** Searches the first and the last MiB. */
 export async function hasLocationTag(file: Blob): Promise<boolean> {
   const tail = file.slice(Math.max(searchedBytes, file.size - searchedBytes));
   const ends = await read(new Blob([file.slice(0, searchedBytes), tail]));
-  const text = textAt(ends, 0, ends.length).replace(/(?:[ -~]\0){3,256}/g, (utf16) => utf16.replaceAll("\0", ""));
+  const text = textAt(ends, 0, ends.length);
   if (textTrack.test(text)) return true;
-  for (const { 0: word, index } of text.matchAll(placeWord)) {
-    const left = text.slice(Math.max(0, index - contextChars), index);
-    const right = text.slice(index + word.length, index + contextChars);
-    if (contexts.some(({ before, after }) => (before?.test(left) ?? true) && (after?.test(right) ?? true))) return true;
-  }
-  return false;
+
+  const tags = text.startsWith("caff") ? [...placeTags, barePlaceTag] : placeTags;
+  const hasTag = (text: string) => new RegExp(placeWord, "i").test(text) && tags.some((tag) => tag.test(text));
+  return hasTag(text) || hasTag(narrowUtf16(text)); // a value of one character looks like UTF-16 too
 }
