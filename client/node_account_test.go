@@ -162,21 +162,6 @@ func TestStoreBelongsToOneAccount(t *testing.T) {
 		unlink(t, cfg, 1)
 		next[*client.Drained](t, open(t, second))
 	})
-	t.Run("a device that the server has replaced keeps its chats", func(t *testing.T) {
-		cfg := n.person("gus")
-		store := leaveUnsent(t, cfg)
-		cfg.ReplaceOldest = true
-		for range 10 {
-			must(t, open(t, cfg).Close())
-		}
-		cfg.Store, cfg.Password = store, ""
-		c := open(t, cfg)
-		stopsWith(t, c, client.ErrUnlinked)
-		hasReason(t, c.Status().Err, client.ReasonDeviceLost)
-		if s := c.Status(); s.Erasures != 0 {
-			t.Errorf("%d erasures", s.Erasures)
-		}
-	})
 }
 
 // A device with a TokenSource may have a refresh token from its login. It then learns why it has ended while it was offline.

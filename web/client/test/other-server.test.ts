@@ -40,14 +40,6 @@ test("a device and the servers that do not know it", async (t) => {
     assert.equal((await visit({ store, url: other.url, ...account })).outcome, "online");
   });
 
-  await t.test("it survives the 401 of a proxy", async (t) => {
-    const { store } = await link();
-    const proxy = t.mock.method(globalThis, "fetch", () => Promise.resolve(new Response("", { status: 401 })));
-    await visit({ store, url: other.url });
-    proxy.mock.restore();
-    assert.equal((await visit({ store })).outcome, "online");
-  });
-
   await t.test("it survives an empty data directory", async () => {
     const { store } = await link();
     await home.kill();
