@@ -43,6 +43,20 @@ func (c *Client) checkPassword(ctx context.Context, m *core.Machine) (core.Input
 // refusal that says so, or nil. After any other outcome the chats stay, and the next Open asks again.
 func (c *Client) checkLostDevice(ctx context.Context, m *core.Machine) error {
 	get, _ := m.LostDevice()
+	return c.askIfUnlinked(ctx, get)
+}
+
+// checkUnlinkedSource follows a failed checkOwner, because a backend has no token for an unlinked device.
+// It returns the refusal that says so, or nil.
+func (c *Client) checkUnlinkedSource(ctx context.Context, m *core.Machine, failure error) error {
+	if c.cfg.TokenSource == nil || errors.Is(failure, ErrOtherUser) {
+		return nil
+	}
+	get, _ := m.SpareToken()
+	return c.askIfUnlinked(ctx, get)
+}
+
+func (c *Client) askIfUnlinked(ctx context.Context, get core.GetToken) error {
 	if why, isGone := c.askIfGone(ctx, get); isGone && !why.Lost {
 		return why.Err
 	}
@@ -101,15 +115,16 @@ func (c *Client) emptyUnlessOwn(ctx context.Context, m *core.Machine, linked cor
 // token would ack that account's messages, and send this store's.
 func (c *Client) checkSource(ctx context.Context, last core.GetToken, token string) core.Input {
 	var t tokenAnswer
-	if !isJWT(token) {
-		return core.Token{Token: token} // the connection reports the refusal
+	var err error = ErrUnauthenticated
+	if isJWT(token) {
+		err = c.rest.do(ctx, http.MethodPost, pathTokens, token, nil, &t)
 	}
-	switch err := c.rest.do(ctx, http.MethodPost, pathTokens, token, nil, &t); {
+	switch {
 	case errors.Is(err, ErrUnauthenticated):
 		if why, isGone := c.askIfGone(ctx, last); isGone {
 			return why
 		}
-		return core.Token{Token: token} // likewise
+		return core.Token{Token: token} // the connection reports the refusal
 	case err != nil:
 		return noToken(last.Method, err)
 	}

@@ -29,10 +29,11 @@ func TestLogins(t *testing.T) {
 	t.Parallel()
 	table, err := os.ReadFile("../sdk/conformance/logins.txt")
 	must(t, err)
-	home, hasty, elsewhere := newLoginServer(t), newLoginServer(t, "--token-life", "3s"), newLoginServer(t)
+	home, hasty, elsewhere := newLoginServer(t), newLoginServer(t, "--token-life", "5s"), newLoginServer(t)
 
-	var cases sync.WaitGroup // most of them only wait, so t.Parallel would admit too few
+	var cases sync.WaitGroup
 	defer cases.Wait()
+	running := make(chan struct{}, 16) // most cases only wait, so t.Parallel would admit too few
 	for i, line := range strings.Split(string(table), "\n") {
 		if line == "" || line[0] == '#' {
 			continue
@@ -53,7 +54,11 @@ func TestLogins(t *testing.T) {
 				t.Errorf("%s: got %q, want %q", cells[0], got, cells[1:])
 			}
 		}
-		cases.Go(func() { t.Run(fmt.Sprint("line ", i+1), run) })
+		running <- struct{}{}
+		cases.Go(func() {
+			t.Run(fmt.Sprint("line ", i+1), run)
+			<-running
+		})
 	}
 }
 
@@ -124,6 +129,7 @@ type loginStory struct {
 	device, newest    linkedDevice // this store's, and the last of those that have evicted it
 	source            string
 	proxyStatus       int
+	isElsewhere       bool
 
 	client   *client.Client // nil while it is closed
 	report   string
@@ -155,8 +161,10 @@ func (s *loginStory) run(steps []string) []string {
 func (s *loginStory) programStep(step string) (known bool) {
 	cfg := client.Config{URL: s.server.url(), User: s.user}
 	switch verb, rest, _ := strings.Cut(step, " "); {
-	case step == "link":
-		s.device = s.backend(http.MethodPost, "/devices", "{}")
+	case step == "link", step == "link without server id":
+		if s.device = s.backend(http.MethodPost, "/devices", "{}"); step != "link" {
+			s.device.ServerID = ""
+		}
 		text, err := json.Marshal(s.device)
 		cfg.Credentials = func(context.Context) (string, error) { return string(text), err }
 		s.start(cfg)
@@ -164,6 +172,9 @@ func (s *loginStory) programStep(step string) (known bool) {
 		s.device, s.source = s.backend(http.MethodPost, "/devices", "{}"), "works"
 		s.start(cfg)
 	case step == "start":
+		s.start(cfg)
+	case step == "start without user":
+		cfg.User = ""
 		s.start(cfg)
 	case step == "start elsewhere":
 		_, err := s.elsewhere.call(s.elsewhere.key, http.MethodPut, "/v1/server/users/"+s.user, "{}")
@@ -247,7 +258,7 @@ func (s *loginStory) backend(method, path, body string) linkedDevice {
 func (s *loginStory) tokenSource(context.Context) (string, error) {
 	if s.source == "works" {
 		d, err := s.server.call(s.server.key, http.MethodPost, "/v1/server/users/"+s.user+s.devicePath()+"/tokens", "")
-		if err != nil {
+		if err != nil || s.isElsewhere {
 			s.failures.Add(1)
 		}
 		return d.Token, err
@@ -257,6 +268,8 @@ func (s *loginStory) tokenSource(context.Context) (string, error) {
 	switch s.source {
 	case "repeats":
 		return s.device.Token, nil
+	case "babbles":
+		return "Not Found", nil
 	case "refuses":
 		return "", client.ErrUnauthenticated
 	}
@@ -287,6 +300,7 @@ func (s *loginStory) start(cfg client.Config) {
 	if s.source != "" {
 		cfg.TokenSource = s.tokenSource
 	}
+	s.isElsewhere = cfg.URL == s.elsewhere.url()
 	s.asked.Store(false)
 	s.failures.Store(0)
 

@@ -4,13 +4,11 @@ import (
 	"bytes"
 	"context"
 	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"io"
 	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -161,52 +159,6 @@ func TestStoreBelongsToOneAccount(t *testing.T) {
 
 		unlink(t, cfg, 1)
 		next[*client.Drained](t, open(t, second))
-	})
-}
-
-// A device with a TokenSource may have a refresh token from its login. It then learns why it has ended while it was offline.
-func TestTokenSourceOfADeviceThatHasEnded(t *testing.T) {
-	t.Parallel()
-	n := newNode(t)
-	// linked returns the login of a user, and a client's config whose store has the user's first device.
-	linked := func(t *testing.T, user string, fails bool) (login, cfg client.Config) {
-		login = n.person(user)
-		cfg = login
-		cfg.Store = leaveUnsent(t, login)
-		records, err := cfg.Store.Load(t.Context())
-		must(t, err)
-		var device struct{ Token string }
-		i := slices.IndexFunc(records, func(r client.Record) bool { return r.Key == "device" })
-		must(t, json.Unmarshal(records[i].Value, &device))
-		if cfg = withToken(cfg, device.Token); fails {
-			cfg.TokenSource = func(context.Context) (string, error) { return "", client.ErrUnauthenticated }
-		}
-		return login, cfg
-	}
-	endsWith := func(t *testing.T, cfg client.Config, reason string, erasures uint32) {
-		t.Helper()
-		c := open(t, cfg)
-		stopsWith(t, c, client.ErrUnlinked)
-		hasReason(t, c.Status().Err, reason)
-		if s := c.Status(); s.Erasures != erasures {
-			t.Errorf("%d erasures, want %d", s.Erasures, erasures)
-		}
-	}
-
-	for name, fails := range map[string]bool{"refused": false, "failing": true} {
-		t.Run("unlinked, "+name, func(t *testing.T) {
-			login, cfg := linked(t, "ann-"+name, fails)
-			unlink(t, login, 1)
-			endsWith(t, cfg, client.ReasonDeviceUnlinked, 1)
-		})
-	}
-	t.Run("evicted", func(t *testing.T) {
-		login, cfg := linked(t, "ben", false)
-		login.ReplaceOldest = true
-		for range 10 {
-			must(t, open(t, login).Close())
-		}
-		endsWith(t, cfg, client.ReasonDeviceLost, 0)
 	})
 }
 

@@ -285,6 +285,16 @@ test("the next open finishes the erasure of an unlinked device, and spares a los
   assert.deepEqual(await store.list("chats/"), []);
 });
 
+// This record is a fixture. Never write it again.
+test("a device asks with its own token, and not with that of its source", async (t) => {
+  const store = memoryStore();
+  const login = `{"user":"ned","device":1,"token":"sourced","ownToken":"own","refreshToken":"rkr.bmVk.1.a","serverId":"a","savedAt":1}`;
+  await store.write({ owner: "ned", login }, true);
+  const { mock } = t.mock.method(globalThis, "fetch");
+  await assert.rejects(open(t, { store, tokenSource: () => Promise.reject(new Error("the backend is down")) }), { code: "network" });
+  assert.deepEqual(mock.calls.map(({ arguments: [, init] }) => new Headers(init?.headers).get("Authorization")), ["Bearer own"]);
+});
+
 test("a device that knows of its eviction keeps its chats, until its owner erases them", async (t) => {
   const store = fileStore(join(root, "eva"));
   const eva = await signUp(t, "eva", { store });

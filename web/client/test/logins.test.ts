@@ -41,7 +41,7 @@ async function run(t: TestContext, steps: string[], user: string, server: Server
   let restore: () => Promise<void>;
   let [source, proxyStatus, report] = ["", 0, ""];
   // Since the last start. A failure is a call of the source that gave no valid token, or else an answer of the proxy.
-  let [asked, failures] = [false, 0];
+  let [asked, failures, isElsewhere] = [false, 0, false];
   t.after(() => client?.close());
 
   const backend = (method: string, path = "", body?: object) => call(server, server.key, method, `/v1/server/users/${user}${path}`, body);
@@ -49,9 +49,10 @@ async function run(t: TestContext, steps: string[], user: string, server: Server
 
   async function tokenSource(): Promise<string> {
     const token = source === "works" && (await newToken().catch(() => undefined));
+    if (!token || isElsewhere) failures++;
+    if (failures > 1) return new Promise(() => undefined); // or this attempt could outlast the client, and count for the next one
     if (token) return token;
-
-    failures++;
+    if (source === "babbles") return "Not Found";
     if (source === "repeats") return device.token;
     throw source === "refuses" ? new RookeryError("unauthenticated", "logged out") : new Error("the backend is down");
   }
@@ -64,7 +65,7 @@ async function run(t: TestContext, steps: string[], user: string, server: Server
   }
 
   async function start(options?: Partial<ClientOptions>): Promise<void> {
-    [asked, failures] = [false, 0];
+    [asked, failures, isElsewhere] = [false, 0, options?.url === elsewhere.url];
     try {
       client = await Client.open({ url: server.url, store, user, logger: false, tokenSource: source ? tokenSource : undefined, ...options });
     } catch (e) {
@@ -108,7 +109,9 @@ async function run(t: TestContext, steps: string[], user: string, server: Server
       source = "works";
       await link({ refreshToken: undefined });
     },
+    "link without server id": () => link({ serverId: undefined }),
     start,
+    "start without user": () => start({ user: undefined }),
     async "start elsewhere"() {
       await call(elsewhere, elsewhere.key, "PUT", `/v1/server/users/${user}`, {});
       await start({ url: elsewhere.url });
@@ -144,9 +147,9 @@ async function run(t: TestContext, steps: string[], user: string, server: Server
   return [report, asked ? "asks" : "silent", (await store.list("chats/note/text")).length > 0 ? "kept" : "erased"];
 }
 
-test("the end of a login", { concurrency: true }, async (t) => {
+test("the end of a login", { concurrency: 16 }, async (t) => {
   const table = await readFile(new URL("../../../sdk/conformance/logins.txt", import.meta.url), "utf8");
-  const [home, hasty, elsewhere] = await Promise.all([startServer(t), startServer(t, "--token-life", "3s"), startServer(t)]);
+  const [home, hasty, elsewhere] = await Promise.all([startServer(t), startServer(t, "--token-life", "5s"), startServer(t)]);
   t.mock.method(globalThis, "fetch", (url: string, init?: RequestInit) => {
     const body = (typeof init?.body === "string" ? JSON.parse(init.body) : {}) as { refreshToken?: string };
     return Promise.resolve(proxies.get(body.refreshToken)?.() ?? fetch(url, init));
