@@ -43,20 +43,38 @@ func IsFloor(order uint64) bool { return order >= FirstEra.Floor() && order%(1<<
 // SameEra reports whether two orders or seqs are certain to be of one era.
 func SameEra(a, b uint64) bool { return a>>eraShift == b>>eraShift || max(a, b) < FirstEra.Floor() }
 
-// numbersPerMilli is more than one counter gives on average. It keeps a seq below FirstEra's floor for eight years.
-const numbersPerMilli = 16
+const (
+	// numbersPerMilli is more than one counter gives on average. It keeps a seq below FirstEra's floor for eight years.
+	numbersPerMilli = 16
+	// lap is 50 days of numbersPerMilli, and the distance of two eras that begin 4.6 hours apart.
+	lap = 1 << 36
+	// burstMillis lets a new counter run ahead of the clock without taking a lap.
+	burstMillis = 1000
+)
 
-// StartFloor is above all that a counter can have given before this node started. created is when the
-// counter's owner was created, in Unix milliseconds. The floor is 0 for an owner that is newer than the start.
+// StartFloor is above all that a counter can have given before this node started, or 0 if it need not skip. The counter
+// began at first, is now at last, and its owner was created at a time in Unix milliseconds.
 //
 // A node cannot tell a restart from a return to a snapshot of its disk, after which clients remember numbers
-// that the rows lack. So the floor comes from the clock. It moves only at a start, which keeps numbers dense in between.
-func (c *Context) StartFloor(created uint64) uint64 {
-	if c.Era != 0 {
-		created = max(created, uint64(c.Era.Start().UnixMilli()))
-	}
-	if c.Started <= created {
+// that the rows lack. So the floor is the start's point on a line that rises with the clock. It moves only at a start,
+// which keeps numbers dense in between.
+//
+// A counter is above that line if a clock was once ahead. The line is then raised by whole laps. All starts from one
+// snapshot thus share a line, however many there are, and nothing needs to be stored. If the clock catches up with
+// the counter between an undone start and this one, the undone numbers are a lap too high, and the actor refuses them.
+func (c *Context) StartFloor(first, last, created uint64) uint64 {
+	if c.Started == 0 {
 		return 0
 	}
-	return c.Era.Floor() + (c.Started-created)*numbersPerMilli
+	if c.Era != 0 {
+		first, created = max(first, c.Era.Floor()), max(created, uint64(c.Era.Start().UnixMilli()))
+	}
+	line := func(at uint64) int64 { return (int64(at) - int64(created)) * numbersPerMilli }
+
+	above := max(0, int64(max(first, last)-first)-line(c.Now+c.Skew+burstMillis))
+	laps := (above + lap - 1) / lap
+	if rise := line(c.Started) + laps*lap; rise > 0 {
+		return first + uint64(rise)
+	}
+	return 0
 }

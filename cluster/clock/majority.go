@@ -166,6 +166,14 @@ func (c *Clock) losesSplit(t *tally, r reading) bool {
 	return stored.farFrom(millis(r.wall)) && !stored.farFrom(millis(t.origin.Add(r.monotonic)))
 }
 
+// SkewMillis returns how far apart two data nodes' clocks can be that both agree with the majority. It is 0 on a node alone.
+func (c *Clock) SkewMillis() uint64 {
+	if c.tally.Load() == nil {
+		return 0
+	}
+	return uint64(2 * Tolerance.Milliseconds())
+}
+
 // Compare returns how the wall clock compares with the cluster's. Unless that is Agreed, nothing expires.
 func (c *Clock) Compare() Comparison { return c.compare(c.read()) }
 

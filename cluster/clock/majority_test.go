@@ -199,3 +199,16 @@ func TestWhoVotes(t *testing.T) {
 		t.Errorf("a node alone stores %d", next)
 	}
 }
+
+// Two nodes can be on opposite sides of the majority's time, and each still use its own clock.
+func TestSkewCoversClocksThatAgree(t *testing.T) {
+	c := newNodes(t, -Tolerance, 0, Tolerance)
+	c.beat()
+	apart := c.clocks[2].LatestMillis() - c.clocks[0].LatestMillis()
+	if skew := c.clocks[0].SkewMillis(); skew != apart {
+		t.Errorf("the skew is %d ms, and the clocks are %d ms apart", skew, apart)
+	}
+	if skew := newNodes(t, 0).clocks[0].SkewMillis(); skew != 0 {
+		t.Errorf("a node alone has a skew of %d ms", skew)
+	}
+}

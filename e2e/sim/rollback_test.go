@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 	"testing/cryptotest"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -17,36 +18,44 @@ import (
 
 // All nodes return together to a snapshot of their disks, twice to the same one. A device with a cursor from
 // before gets every later message, and no token of an undone account or device opens its successor.
+// That also holds for the second owner of a name, and after a start with the clocks ahead.
 func TestReturnToASnapshot(t *testing.T) {
-	for seed := range seeds(t, max(4, seedCount(t)/2)) {
-		cryptotest.SetGlobalRandom(t, seed)
-		w := newWorld(seed, os.Getenv("SIM_TRACE") == "all", func(s *shape) {
-			s.nodes, s.mailbox = []int{1, s.nodes}[seed%2], limits.MailboxEntries // Bob does not ack while Alice writes
+	for name, before := range map[string]func(*rollback){
+		"plain": (*rollback).talk, "second owner": (*rollback).replaceBob, "clock ahead": (*rollback).startAhead,
+	} {
+		t.Run(name, func(t *testing.T) {
+			for seed := range seeds(t, max(4, seedCount(t)/4)) {
+				cryptotest.SetGlobalRandom(t, seed)
+				w := newWorld(seed, os.Getenv("SIM_TRACE") == "all", func(s *shape) {
+					s.nodes, s.mailbox = []int{1, s.nodes}[seed%2], limits.MailboxEntries // Bob does not ack while Alice writes
+				})
+				(&rollback{world: w, device: 1}).run(before)
+				for _, n := range w.nodes[1:] {
+					n.system.Close()
+				}
+				if len(w.faults) > 0 {
+					t.Fatalf("seed %d: %v", seed, w.faults)
+				}
+			}
 		})
-		(&rollback{world: w}).run()
-		for _, n := range w.nodes[1:] {
-			n.system.Close()
-		}
-		if len(w.faults) > 0 {
-			t.Fatalf("seed %d: %v", seed, w.faults)
-		}
 	}
 }
 
 // rollback is what the clients remember. Bob polls, and Alice writes to him.
 type rollback struct {
 	*world
+	device uint32 // Bob's
 	cursor uint64
 	undone []*nodepb.Ask // requests with the tokens of devices that are undone
 }
 
-func (r *rollback) run() {
+func (r *rollback) run(beforeSnapshot func(*rollback)) {
 	for _, n := range r.nodes[1:] {
 		n.start()
 	}
 	r.enroll("alice")
 	r.enroll("bob")
-	r.talk()
+	beforeSnapshot(r)
 	putBack := r.takeSnapshot()
 	for range 3 {
 		r.talk()
@@ -60,6 +69,32 @@ func (r *rollback) run() {
 		r.undone = append(r.undone, tokens...)
 		putBack()
 	}
+}
+
+// replaceBob gives the name to its next owner, after a start has lifted the first one's seqs.
+func (r *rollback) replaceBob() {
+	r.after(30*second, func() {})
+	r.until(30*second, nil)
+	r.whileOff(func() {})
+	r.talk()
+	r.ask(&nodepb.Ask{User: "bob", Asker: "bob", Device: 1, Body: &nodepb.Ask_DeleteAccount{DeleteAccount: &nodepb.DeleteAccount{Password: "p"}}})
+	r.ask(&nodepb.Ask{User: "bob", Body: &nodepb.Ask_Register{Register: &nodepb.Register{Name: "bob", Password: "p"}}})
+	r.device, r.cursor = r.link("bob").GetDevice(), 0
+	r.talk()
+}
+
+// startAhead runs the nodes once with their clocks 30 minutes ahead.
+func (r *rollback) startAhead() {
+	shift := func(by time.Duration) {
+		r.whileOff(func() {
+			for _, n := range r.nodes[1:] {
+				n.skew += by.Milliseconds()
+			}
+		})
+	}
+	shift(30 * time.Minute)
+	r.talk()
+	shift(-30 * time.Minute)
 }
 
 func (r *rollback) answer(ask *nodepb.Ask) (answer *nodepb.Answer) {
@@ -81,7 +116,7 @@ func (r *rollback) link(user string) *nodepb.Ask {
 // talk sends some messages, which Bob must get. He repeats his last ack before the first, or after the last.
 func (r *rollback) talk() {
 	byBob := func(ask *nodepb.Ask) *nodepb.Answer {
-		ask.User, ask.Asker, ask.Device = "bob", "bob", 1
+		ask.User, ask.Asker, ask.Device = "bob", "bob", r.device
 		a := r.answer(ask)
 		if a.GetFault() != nil {
 			r.fault("%v: %v", ask, a)

@@ -101,11 +101,7 @@ func (c *Channel) SkipOrders(o *core.Output) {
 
 // startFloor is 0, or high enough for grouplog.ReadGaps to look for the gap.
 func (c *Channel) startFloor(o *core.Output) uint64 {
-	floor := o.Ctx.StartFloor(c.row.GetCreated())
-	if floor != 0 && o.Ctx.Era == 0 {
-		floor += actor.FirstEra.Floor()
-	}
-	return floor
+	return o.Ctx.StartFloor(actor.FirstEra.Floor(), c.log.Last, c.row.GetCreated())
 }
 
 // AnnounceLeaver gives the followers the removal that Unsubscribe has just counted.

@@ -1,0 +1,105 @@
+package actor
+
+import (
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/rookery-im/rookery/internal/testing/seedtest"
+)
+
+const (
+	day  = 24 * time.Hour
+	year = 365 * day
+)
+
+// counter gives numbers as the actors do.
+type counter struct {
+	ctx           Context
+	last, created uint64
+}
+
+func newCounter() *counter {
+	now := uint64(time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli())
+	return &counter{ctx: Context{Now: now, Started: now}, created: now}
+}
+
+// startAfter moves the clock, and starts the node.
+func (c *counter) startAfter(d time.Duration) {
+	c.ctx.Now += uint64(d.Milliseconds())
+	c.ctx.Started = c.ctx.Now
+}
+
+func (c *counter) next() uint64 {
+	c.last = max(c.last, c.ctx.StartFloor(0, c.last, c.created)) + 1
+	return c.last
+}
+
+// nextOfLastRelease is next on a node of release 0.9.
+func (c *counter) nextOfLastRelease() uint64 {
+	c.last = max(c.last, (c.ctx.Started-min(c.ctx.Started, c.created))*numbersPerMilli) + 1
+	return c.last
+}
+
+// While clocks are right, a node of 0.9 gives the same numbers. So the two can lead in turns, and either
+// can start from a snapshot that the other has left or run on.
+func TestStartFloorIsThatOfTheLastRelease(t *testing.T) {
+	random := rand.New(rand.NewPCG(seedtest.Seed(t), 0))
+	c := newCounter()
+	for range 1000 {
+		c.startAfter(time.Second + time.Duration(random.Int64N(int64(day))))
+		for range 3 {
+			if old := *c; old.nextOfLastRelease() != c.next() {
+				t.Fatalf("got %d, and 0.9 gives %d", c.last, old.last)
+			}
+		}
+	}
+}
+
+// A node of 0.9 leaves no record of a clock that was ahead, so the counter itself must show it.
+func TestStartFloorAfterAWrongClockInTheLastRelease(t *testing.T) {
+	c := newCounter()
+	c.startAfter(30 * time.Minute)
+	c.nextOfLastRelease()
+	c.startAfter(-29 * time.Minute)
+	snapshot := c.last
+	for range 3 {
+		c.next()
+		c.startAfter(time.Second)
+		c.nextOfLastRelease()
+		undone := c.last
+		c.last = snapshot
+		if c.startAfter(time.Second); c.next() <= undone {
+			t.Fatalf("%d follows the undone %d", c.last, undone)
+		}
+		c.last = snapshot
+	}
+}
+
+// Starts use up no numbers: only time and wrong clocks do. A counter skips once in each start.
+func TestStartFloorBounds(t *testing.T) {
+	for name, tc := range map[string]struct {
+		starts     int
+		ahead, gap time.Duration // the clock of every other start; the time between starts
+		below      uint64
+	}{
+		"a crash loop":                 {1_000_000, 0, time.Second, 1 << 34},
+		"eight years":                  {8 * 365, 0, day, FirstEra.Floor()},
+		"60 wrong clocks":              {120, 30 * time.Minute, time.Second, FirstEra.Floor()},
+		"a wrong clock at each boot":   {200_000, 30 * time.Minute, time.Second, 1 << 53},
+		"a clock in 1970 at each boot": {100_000, -56 * year, time.Second, 1 << 53},
+		"a clock in 2100":              {2, 73 * year, time.Second, 1 << 46},
+	} {
+		c := newCounter()
+		for i := range tc.starts {
+			c.startAfter(tc.gap + [...]time.Duration{tc.ahead, -tc.ahead}[i%2])
+			first := c.next()
+			if c.ctx.Now++; c.next() != first+1 {
+				t.Fatalf("%s: start %d gave %d and then %d", name, i, first, c.last)
+			}
+		}
+		if c.last >= tc.below {
+			t.Errorf("%s: the counter is at %d, want below %d", name, c.last, tc.below)
+		}
+	}
+}
