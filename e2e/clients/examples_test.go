@@ -113,6 +113,30 @@ func TestExamplesWithoutRegistration(t *testing.T) {
 	bob.shows("connected as device 1")
 }
 
+// After a return to a snapshot, the server can refuse the stored seq. Both examples then forget it.
+func TestExamplesForgetARefusedSeq(t *testing.T) {
+	t.Parallel()
+	requireWebsockets(t)
+	pages := httptest.NewServer(http.FileServer(http.Dir(harness.Path("examples/browser"))))
+	defer pages.Close()
+	s, home := harness.StartServer(t, "--cors-origin", pages.URL), t.TempDir()
+	alice := startTerminal(t, home, systemPython, harness.Path("examples/python/chat.py"), s.URL(""), "alice", harness.Password, "bob")
+	alice.shows("connected as device 1")
+	query := url.Values{"server": {s.URL("")}, "user": {"bob"}, "password": {harness.Password}}
+	bob := &tab{page: openPage(t, pages.URL+"/index.html?"+query.Encode())}
+	bob.shows("connected as device 1")
+
+	s.Kill()
+	raise := `import sqlite3; sqlite3.connect("alice.db", isolation_level=None).execute("update device set stored = '99999999999'"); print("raised")`
+	startTerminal(t, home, systemPython, "-c", raise).shows("raised")
+	bob.page.eval(`for (const [key, state] of Object.entries(localStorage)) localStorage[key] = JSON.stringify({ ...JSON.parse(state), stored: '99999999999' }); ''`)
+	s.Restart()
+
+	alice.types("still there?")
+	bob.shows("alice: still there?")
+	alice.shows("bob: delivered 1, read 0")
+}
+
 // inOrder checks that the numbered messages came in order, each once.
 func inOrder(t *testing.T, who string, lines []string) {
 	t.Helper()

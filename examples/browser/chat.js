@@ -97,6 +97,10 @@ export class Chat {
   hear({ drained, ...frame }) {
     const { welcome, deliver, sent, receipt, error, goAway } = frame
     this.silent = false
+    if (error?.code === 'invalid_argument' && !this.ready && this.state.stored !== '0') { // the server has gone back in time
+      this.save({ stored: '0' })
+      return this.drop()
+    }
     if (welcome) {
       Object.assign(this, { ready: true, wait: 500, url: this.ws.url })
       clearTimeout(this.heart)

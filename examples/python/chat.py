@@ -73,11 +73,11 @@ async def frames(ws):           # raises TimeoutError if the server is silent fo
             if isinstance(body, dict):  # not "ref"
                 yield name, body
 
-async def hear(ws, address):    # raises when the connection has to be made again
+async def hear(ws, address, acked):  # raises when the connection has to be made again
     global url, wait, not_before
     async for name, body in frames(ws):
         if name == "welcome":
-            url, wait = address, 0.5
+            url, wait, acked = address, 0.5, "0"
             show("connected as device", body["device"])
         elif name == "deliver":
             key = json.dumps([body["conversation"], body["from"]["user"], body["id"]])
@@ -93,6 +93,9 @@ async def hear(ws, address):    # raises when the connection has to be made agai
         elif name == "goAway":  # the server closes the connection once it has answered our sends
             not_before = time.monotonic() + body.get("reconnectAfterMs", 0) / 1000
             url = next((u for u in body.get("alternates", []) if u.split(":")[0] == home.split(":")[0]), home)
+        elif name == "error" and body["code"] == "invalid_argument" and acked != "0":  # before welcome: the server has gone back in time
+            db.execute("update device set stored = '0'")
+            raise ConnectionError(body["message"])
         elif name == "error":
             show("error:", body["code"], body.get("message", ""))
             if body["retryable"]:
@@ -136,7 +139,7 @@ async def main():
                 await ws.send(json.dumps({"hello": {"token": token, "client": "chat.py/1", "acked": stored}}))
                 pumping = asyncio.create_task(pump(ws))
                 try:
-                    await hear(ws, address)
+                    await hear(ws, address, stored)
                 finally:
                     pumping.cancel()
         except urllib.error.HTTPError as e:
