@@ -69,3 +69,18 @@ func TestAdmissionChecksTheLevelAndDoesNotStoreIt(t *testing.T) {
 		t.Errorf("a member that returns with an old binary: %v", err)
 	}
 }
+
+// Release 0.8 supports the level of a cluster that is not finalized, but cannot work with this binary.
+func TestAdmissionBelowOldestPeer(t *testing.T) {
+	n := newNode(t, rows{})
+	n.lead()
+	m := member(2)
+	m.Supports = feature.OldestPeer - 1
+	if _, err := n.admit(m); n.c.View().Level != feature.Oldest || !errors.Is(err, ErrOutdated) {
+		t.Errorf("at level %d: %v", n.c.View().Level, err)
+	}
+	m.Supports = feature.OldestPeer
+	if _, err := n.admit(m); err != nil {
+		t.Error(err)
+	}
+}

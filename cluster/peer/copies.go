@@ -20,7 +20,7 @@ const copySilences = 4
 
 var (
 	errRunning = errors.New("peer: another process of the calling node is still connected")
-	// errSelf wraps ErrUnknown, with which older releases answer RunsAt.
+	// errSelf wraps ErrUnknown, which RunsAt looks for.
 	errSelf = fmt.Errorf("%w: the caller has a copy of this node's data directory", ErrUnknown)
 )
 

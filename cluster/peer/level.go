@@ -25,8 +25,8 @@ func (l *Links) handlerFor(g *peerpb.Greeting) Handler {
 	supports := feature.Level(g.GetSupportedLevel())
 	if active := l.cfg.Active(); supports < active {
 		l.cfg.Metrics.Refused.Inc()
-		l.cfg.Logger.Warn("peer is too old for the cluster's feature level; no data is exchanged with it until it is upgraded",
-			"from", g.GetFrom(), "supports", supports, "active", active)
+		l.cfg.Logger.Warn("peer is too old; no data is exchanged with it until it is upgraded",
+			"from", g.GetFrom(), "supports", supports, "needed", active)
 	}
 	return levelFilter{l.cfg.Handler, l, supports, l.GatewayOnly(g.GetFrom())}
 }

@@ -50,6 +50,9 @@ func TestOutdatedPeerExchangesOnlyExemptBodies(t *testing.T) {
 	if err := a.Send("b", body(2)); !errors.Is(err, ErrOutdated) {
 		t.Errorf("send to an outdated peer: %v", err)
 	}
+	if !a.State("b").Outdated {
+		t.Error("the state does not show that the peer is outdated")
+	}
 	if got := sendAll(t, a, old, 2, exemptFrom); slices.Contains(got, 2) {
 		t.Errorf("the outdated peer received %v", got)
 	}

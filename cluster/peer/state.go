@@ -7,7 +7,8 @@ import (
 
 // State describes the two links with one peer.
 type State struct {
-	Out, In bool // a stream to the peer is open; one from it
+	Out, In  bool // a stream to the peer is open; one from it
+	Outdated bool // see Config.Supports
 	// The rest is about the last stream to the peer that ended or failed.
 	Err     error
 	Refused bool   // the peer has answered with a refusal
@@ -23,7 +24,8 @@ func (l *Links) State(node string) State {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return State{
-		Out: k.sender.open, In: in, Err: k.failure, Refused: status.Code(k.failure) == codes.FailedPrecondition,
+		Out: k.sender.open, In: in, Outdated: k.supports < l.cfg.Active(),
+		Err: k.failure, Refused: status.Code(k.failure) == codes.FailedPrecondition,
 		Advice: advice(k.failure, l.cfg.TLS != nil, k.supports != unknownLevel),
 	}
 }

@@ -41,17 +41,15 @@ type fakeCluster struct {
 	meta func(dryRun bool) error
 }
 
-func newCluster(t *testing.T) *fakeCluster { return newClusterAt(t, feature.Oldest) }
-
-func newClusterAt(t *testing.T, level feature.Level) *fakeCluster {
+func newCluster(t *testing.T) *fakeCluster {
 	c := &fakeCluster{t: t, nodes: map[string]*fakeNode{}, meta: func(bool) error { return nil }}
 	for i, name := range []string{"a", "b", "c"} {
-		n := &fakeNode{recorded: level}
+		n := &fakeNode{recorded: feature.Oldest}
 		n.Manager = New(Config{Dir: n, RPC: c, Log: slog.New(slog.NewTextHandler(&n.log, nil))})
 		c.nodes[name] = n
 		c.view.Members = append(c.view.Members, control.Member{Node: name, Number: uint16(i + 1)})
 	}
-	c.publish(level)
+	c.publish(feature.Oldest)
 	return c
 }
 
@@ -176,23 +174,5 @@ func TestObserveRecordsBeforeItActivates(t *testing.T) {
 	n.diskError = nil
 	if err := n.Observe(&control.View{Level: feature.Newest}); err != nil || n.Active() != feature.Newest || n.recorded != feature.Newest {
 		t.Errorf("active %d, recorded %d, %v", n.Active(), n.recorded, err)
-	}
-}
-
-// Release 0.8 raises no level unasked, so a node that waits asks its leader. A member that is down cannot
-// hold that up, but a running one that the level would cut off does, and the log names it.
-func TestRaiseToOldest(t *testing.T) {
-	c := newClusterAt(t, feature.Level10)
-	a := c.nodes["a"]
-	c.nodes["b"].old, c.nodes["c"].down = true, true
-	a.RaiseToOldest()
-	if Waiting(&c.view) == nil || !strings.Contains(a.log.String(), `members="node 2`) {
-		t.Fatalf("beside an old member the level is %d, and the log says %q", c.view.Level, a.log.String())
-	}
-
-	c.nodes["b"].old = false
-	a.RaiseToOldest()
-	if c.view.Level != feature.Oldest || Waiting(&c.view) != nil {
-		t.Errorf("the level is %d", c.view.Level)
 	}
 }

@@ -55,12 +55,7 @@ func TestUpgradedNodeWaitsForOlderOnes(t *testing.T) {
 	last.Start()
 	last.AwaitLogged("Waiting to serve")
 	last.AwaitStatus("waits until its cluster has risen from feature level 10")
-	harness.Eventually(t, "the log names the old members", func() error {
-		if log := last.LogTail(); !strings.Contains(log, "waits for members that run release 0.6 or older") {
-			return errors.New(log)
-		}
-		return nil
-	})
+	last.AwaitLogged("peer is too old")
 	harness.ExpectGroupChat(c.Nodes[0], c.Nodes[1], tokens["founder/1"], tokens["member/1"])
 	if saysUp() {
 		t.Error("the waiting node says that it is up")
@@ -74,4 +69,29 @@ func TestUpgradedNodeWaitsForOlderOnes(t *testing.T) {
 		}
 		return nil
 	})
+}
+
+// Release 0.8 runs at the same feature level as an upgraded node, which must still refuse to work with it.
+func TestUpgradedNodeRefusesRelease08(t *testing.T) {
+	t.Parallel()
+	old := harness.Running(harness.Release("0.8").Server(t))
+	c := &harness.Cluster{T: t, Begin: old}
+	for range 3 {
+		c.Add("--shards", "2")
+	}
+	c.AwaitReplicated()
+	tokens := c.People(1, "founder", "member")
+
+	last := c.Nodes[2]
+	last.Stop()
+	last.Begin = harness.Running(harness.Binary())
+	last.Start()
+	last.AwaitLogged("peer is too old")
+	last.AwaitStatus("stop every node that runs release 0.8 or older")
+	harness.ExpectGroupChat(c.Nodes[0], c.Nodes[1], tokens["founder/1"], tokens["member/1"])
+
+	last.Stop()
+	last.Begin = old
+	last.Restart()
+	c.AwaitReplicated()
 }

@@ -47,6 +47,10 @@ const Newest = end - 1
 // raises a cluster below Oldest before it runs any actor. See package upgrade.
 const Oldest = Level12
 
+// OldestPeer is the level that another node's binary must support, even while the cluster is below
+// that level. Release 0.8 also runs at Oldest, but needs messages that this binary does not send.
+const OldestPeer = Level13
+
 // Features of level 13.
 const (
 	AddMembers      = Level13 // nodepb.AddMembers
