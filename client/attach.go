@@ -40,10 +40,6 @@ type Attachment struct {
 	// and QuickTime recordings, lose their metadata, and other photos and videos that may record a place
 	// get ErrMayHoldLocation. With KindDocument, a file is sent as it is, with any location.
 	Kind Kind
-	// RefuseLocation is ignored.
-	//
-	// Deprecated: A photo or recording whose metadata cannot be removed is always refused.
-	RefuseLocation bool
 	// Name and ContentType default to what the path and the content suggest.
 	Name, ContentType string
 	// Caption has at most 8 KiB.

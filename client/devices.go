@@ -15,8 +15,7 @@ func (r *rest) login(ctx context.Context, cfg Config) (core.Token, error) {
 	}
 
 	var t tokenAnswer
-	// A node of release 0.8 gives what waits only on request. Later nodes ignore both backlog fields.
-	in := map[string]any{"deviceName": cfg.DeviceName, "replaceOldest": cfg.ReplaceOldest, "backlog": true, "encryptedBacklog": cfg.Encrypt}
+	in := map[string]any{"deviceName": cfg.DeviceName, "replaceOldest": cfg.ReplaceOldest}
 	if err := r.postAsUser(ctx, cfg, "/v1/devices", in, &t); err != nil {
 		return core.Token{}, fmt.Errorf("log in: %w", err)
 	}

@@ -2863,8 +2863,6 @@ paths:
               additionalProperties: false
               properties:
                 deviceName: { type: string, maxLength: 64, format: max-64-bytes }
-                backlog: { type: boolean, description: Is ignored. }
-                encryptedBacklog: { type: boolean, description: Is ignored. }
                 replaceOldest: { type: boolean }
             example: { deviceName: phone }
       responses:

@@ -72,7 +72,7 @@ func FilesOfSend(m *nodepb.Send) []string {
 }
 
 // RenewFiles restarts the time to live of a send's files, so that they last as long as the message can wait.
-// The outbox must have room. A file's actor of release 0.8 stores such a hold until its next review.
+// The outbox must have room.
 func RenewFiles(ctx *actor.Context, holder string, m *nodepb.Send) (relays []actor.Effect) {
 	for _, id := range FilesOfSend(m) {
 		relays = append(relays, relayHold(id, &storepb.MessageHold{Holder: holder, Sent: ctx.Now}))

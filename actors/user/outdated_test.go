@@ -5,8 +5,6 @@ import (
 	"slices"
 	"testing"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/user/keys"
 	"github.com/rookery-im/rookery/actors/user/table"
@@ -74,19 +72,6 @@ func TestOutdatedKeysEndTheSession(t *testing.T) {
 		}
 		if h.done(); own.closed != c.closes || other.closed || h.answers[request].GetKeys() == nil {
 			t.Errorf("%+v: closed are %t and %t, and the answer is %v", c, own.closed, other.closed, h.answers[request])
-		}
-	}
-}
-
-// During an upgrade, a gateway of release 0.8 makes these requests, and fails a lookup or a send if they get no answer.
-func TestRequestsOfRelease08AreAnswered(t *testing.T) {
-	h := newHome(t)
-	for _, ask := range []*nodepb.Ask{
-		{Body: &nodepb.Ask_NoteKeyLookup{NoteKeyLookup: &nodepb.NoteKeyLookup{Hidden: []string{"ann"}}}},
-		{Body: &nodepb.Ask_CorrectKeyLookups{CorrectKeyLookups: &nodepb.CorrectKeyLookups{Members: []string{"ann"}}}},
-	} {
-		if a := h.call(1, ask); !proto.Equal(a.GetRelation(), &nodepb.Relation{}) {
-			t.Errorf("%v gets %v", ask, a)
 		}
 	}
 }

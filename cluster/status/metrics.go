@@ -30,9 +30,6 @@ type Collector struct {
 	source                                   Source
 	members, certExpiry, problems            *prometheus.Desc
 	unreachable, leaderless, underReplicated *prometheus.Desc
-	// short repeats underReplicated for the Helm hook of release 0.8, which must pass before
-	// `helm upgrade` takes a cluster back to that release.
-	short *prometheus.Desc
 }
 
 // NewCollector returns a Collector for the caller to register.
@@ -48,7 +45,6 @@ func NewCollector(s Source) *Collector {
 		unreachable:     desc("members_unreachable", "Other members from which this node receives no heartbeats."),
 		leaderless:      desc("shards_leaderless", "Shards with no leader known to this node. It refuses requests for their users."),
 		underReplicated: desc("groups_under_replicated", "Raft groups led by this node that have too few healthy replicas."),
-		short:           desc("groups_short", "Only for the Helm chart's check, when you go back to release 0.8. Use rookery_cluster_groups_under_replicated."),
 	}
 }
 
@@ -60,7 +56,6 @@ func (c *Collector) Describe(ch chan<- *prometheus.Desc) {
 	ch <- c.unreachable
 	ch <- c.leaderless
 	ch <- c.underReplicated
-	ch <- c.short
 }
 
 // Collect implements prometheus.Collector. It omits the alert gauges if the loop
@@ -93,7 +88,6 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 		emit(c.unreachable, n.Unreachable)
 		emit(c.leaderless, n.Leaderless)
 		emit(c.underReplicated, n.UnderReplicated)
-		emit(c.short, n.UnderReplicated)
 	case <-time.After(countTimeout):
 	}
 }

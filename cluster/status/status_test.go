@@ -149,7 +149,7 @@ func TestRemovalWarning(t *testing.T) {
 	}
 }
 
-// Each alert gauge has its own count. Without groups_short, the Helm hook of 0.8 would block a rollback.
+// Each alert gauge has its own count.
 func TestAlertGauges(t *testing.T) {
 	r := prometheus.NewPedanticRegistry()
 	r.MustRegister(NewCollector(Source{
@@ -168,7 +168,7 @@ func TestAlertGauges(t *testing.T) {
 		got[f.GetName()] = f.GetMetric()[0].GetGauge().GetValue()
 	}
 	for name, want := range map[string]float64{
-		"members_unreachable": 1, "shards_leaderless": 2, "groups_under_replicated": 3, "groups_short": 3,
+		"members_unreachable": 1, "shards_leaderless": 2, "groups_under_replicated": 3,
 	} {
 		if value := got["rookery_cluster_"+name]; value != want {
 			t.Errorf("%s is %v, want %v", name, value, want)

@@ -98,7 +98,6 @@ func restoreBackup(ctx context.Context, args []string, std streams) error {
 	f := flag.NewFlagSet("rookery restore", flag.ContinueOnError)
 	from, check := f.String("from", "", ""), f.Bool("check", false, "")
 	skipLists := f.Bool("skip-damaged-lists", false, "")
-	f.Bool("redeliver", true, "") // every restore does that; the manual of 0.8 has the flag
 	var options backup.Options
 	options.Flags(f)
 	var build restore.Options

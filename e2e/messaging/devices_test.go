@@ -123,7 +123,7 @@ func TestBulkTakesManyPasswords(t *testing.T) {
 }
 
 // Bob loses his phone, logs in on a new one and unlinks the old one. Monday's messages must reach the
-// new phone, also if an SDK of release 0.8 asks for no backlog.
+// new phone, also if the login has the ignored field backlog.
 func TestNewPhoneGetsWhatWaitedForTheLostOne(t *testing.T) {
 	t.Parallel()
 	s := harness.StartServer(t)

@@ -51,7 +51,7 @@ func (w *walk) serverAPI(t *testing.T) {
 
 	ask(201, "PUT /users/alice", `{"name":"Alice","password":"correct horse"}`)
 	ask(200, "PUT /users/alice", `{"name":""}`)
-	token := fmt.Sprint(ask(201, "POST /users/alice/devices", `{"deviceName":"phone","backlog":true,"replaceOldest":true}`)["token"])
+	token := fmt.Sprint(ask(201, "POST /users/alice/devices", `{"deviceName":"phone","replaceOldest":true}`)["token"])
 	ask(201, "POST /users/alice/devices/1/tokens", "")
 	ask(200, "GET /users/alice", "")
 	ask(200, "GET /users?after=&limit=1", "")

@@ -51,6 +51,7 @@ func Encrypted(m *nodepb.Send) bool {
 func IsUsersControl(m *nodepb.Send) bool { return string(m.GetPayload()) == withheld }
 
 // MayBeKey reports whether a message has the form of those that the SDKs' encryption sends by itself.
+// Such a message passes without the hook.
 func MayBeKey(from string, m *nodepb.Send) bool {
 	isSilentControl := isSealedControl(m) && m.GetPush() == uint32(clientpb.Send_NONE)
 	if !isSilentControl || hasUsersFields(m) {
@@ -58,7 +59,7 @@ func MayBeKey(from string, m *nodepb.Send) bool {
 	}
 
 	switch string(m.GetPayload()) {
-	case filler, notice, hint, repair, "": // older SDKs give only the devices' payloads
+	case filler, notice, hint, repair:
 		return true
 	case withheld:
 		return m.GetTo() == from
@@ -70,12 +71,6 @@ func MayBeKey(from string, m *nodepb.Send) bool {
 func hasUsersFields(m *nodepb.Send) bool {
 	mentionsUser := len(m.GetMentions()) > 0 && !isMarked(m)
 	return m.Timer != nil || len(m.GetReplyTo()) > 0 || len(m.GetMedia()) > 0 || mentionsUser
-}
-
-// Exempt reports whether a message passes as a key without the hook. An older SDK's key does not,
-// because that SDK's edits have the same form, and the mark would hide them.
-func Exempt(from string, m *nodepb.Send) bool {
-	return MayBeKey(from, m) && (len(m.GetPayload()) > 0 || m.GetTo() == from || isMarked(m))
 }
 
 // AsKey returns the verdict that lets a message pass only as a key.

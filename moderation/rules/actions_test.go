@@ -48,7 +48,6 @@ func TestKeysBetweenStrangersAreMarked(t *testing.T) {
 		payload, want string
 	}{
 		{closed, team, "\xE2\xEE\x04", "*key"},
-		{closed, team, "", "*key"},
 		{limited, nil, "\xE2\xEE\x04", "*key"},
 		{limited, team, "\xE2\xEE\x05", ""},
 		{closed, team, "\xE2\xEE\x05", "start_chats"},
@@ -59,7 +58,7 @@ func TestKeysBetweenStrangersAreMarked(t *testing.T) {
 		m := &nodepb.Send{To: "bob", Kind: uint32(clientpb.Kind_CONTROL), Push: uint32(clientpb.Send_NONE)}
 		m.Payload, m.Payloads = []byte(c.payload), []*nodepb.TargetPayload{{Payload: []byte("\xE2\xEE\x02")}}
 		refusal := k.Check(t.Context(), k.OfSend(m), Pair{User: "ann", Peer: "bob"}).ForSend(m)
-		if got := refusal.GetReason() + strings.Join(m.GetMentions(), " "); got != c.want || review.Exempt("ann", m) != (got == "*key") {
+		if got := refusal.GetReason() + strings.Join(m.GetMentions(), " "); got != c.want || review.MayBeKey("ann", m) != (got == "*key") {
 			t.Errorf("%+v, %q: got %q, want %q", c.config, c.payload, got, c.want)
 		}
 	}

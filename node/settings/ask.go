@@ -121,7 +121,7 @@ func (e *Effective) Check(isReload bool) error {
 
 	var at contact
 	flags, hasOwnPipe := e.asFlags()
-	if json.Unmarshal(text, &at) != nil || at.Socket == "" || hasOwnPipe && !isReload { // a node of release 0.8 has no socket
+	if json.Unmarshal(text, &at) != nil || hasOwnPipe && !isReload {
 		return cmp.Or(e.faults, e.NodeConfig().CheckStart())
 	}
 

@@ -68,21 +68,12 @@ func TestAPrintedFilePassesTheRunningNode(t *testing.T) {
 	}
 }
 
-// A package upgrade puts the new binary and unit beside a running node of 0.8, which has no socket.
-func TestAReloadBesideANodeOf08(t *testing.T) {
+// A reload with a wrong data directory must not pass as checked.
+func TestAReloadNeedsARunningNode(t *testing.T) {
 	data := t.TempDir()
 	e := loaded(t, "--data", data)
 	if err := e.Check(true); err == nil || !strings.Contains(err.Error(), "no node runs") {
 		t.Errorf("without a node: %v", err)
-	}
-
-	withdraw, err := datadir.Announce(data, []byte(`{"addresses":{"listen":"127.0.0.1:8080"},"digests":{}}`))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer withdraw()
-	if err := e.Check(true); err != nil || len(e.Warnings) > 0 {
-		t.Errorf("beside the node: %v, %v", err, e.Warnings)
 	}
 }
 

@@ -80,7 +80,7 @@ func (h *BeforeSend) Timeout() time.Duration {
 
 // Ask implements review.Hook.
 func (h *BeforeSend) Ask(user string, device uint32, m *nodepb.Send, done func(review.Verdict)) {
-	if review.Exempt(user, m) {
+	if review.MayBeKey(user, m) {
 		done(review.AsKey(user, m))
 		return
 	}
@@ -130,8 +130,6 @@ func (h *BeforeSend) judge(user string, device uint32, m *nodepb.Send) (v review
 	h.seconds.Observe(time.Since(begin).Seconds())
 	result := "allowed"
 	switch {
-	case a.Allow != nil && !*a.Allow && review.MayBeKey(user, m):
-		result, v = "refused", review.AsKey(user, m)
 	case a.Allow != nil && !*a.Allow: // a refusal counts even if another field is malformed
 		reason := strings.ToValidUTF8(a.Reason[:min(len(a.Reason), limits.BeforeSendReason)], "")
 		result, v.Refusal = "refused", fault.New(fault.PermissionDenied, fault.ReasonSendRefused, "%s", cmp.Or(reason, "this message is not allowed"))

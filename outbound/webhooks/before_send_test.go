@@ -92,7 +92,7 @@ func TestOnlyKeysAreExempt(t *testing.T) {
 	h := newHook(t, "refuse", 200, `{"allow":false}`)
 	for _, c := range [][3]string{
 		{"\xE2\xEE\x04", "\xE2\xEE\x02", ""},
-		{"", "\xE2\xEE\x02", ""},
+		{"", "\xE2\xEE\x02", "refused"},
 		{"\xE2\xEE\x05", "\xE2\xEE\x02", "refused"},
 		{"\xE2\xEE\x04", `{"edit":{}}`, "refused"},
 		{`{"edit":{}}`, "\xE2\xEE\x02", "refused"},
@@ -105,16 +105,13 @@ func TestOnlyKeysAreExempt(t *testing.T) {
 	}
 }
 
-// What passes without the hook's consent is marked. An older SDK's key looks like its edit, so the hook is asked.
+// What passes without the hook's consent is marked.
 func TestUncheckedKeysAreMarked(t *testing.T) {
 	for _, c := range []struct{ to, payload, answer, want string }{
 		{"bob", "\xE2\xEE\x04", "down", "*key"},
 		{"bob", "\xE2\xEE\x85", `{"allow":true}`, "*key"},
 		{"bob", "\xE2\xEE\x05", `{"allow":true}`, ""},
 		{"ann", "\xE2\xEE\x05", "down", ""},
-		{"ann", "", "down", ""},
-		{"bob", "", `{"allow":true}`, ""},
-		{"bob", "", `{"allow":false}`, "*key"},
 		{"bob", "", "down", "unchecked"},
 	} {
 		m := &nodepb.Send{To: c.to, Kind: uint32(clientpb.Kind_CONTROL), Push: uint32(clientpb.Send_NONE)}

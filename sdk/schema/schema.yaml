@@ -60,7 +60,6 @@ types:
       credentials: bool=; The application supplies its backend's answer to linking a device, as JSON text, if the store has no device.
       deviceName: string=
       clientName: string=; The program's name and version, in at most 64 bytes.
-      backlog: bool=; Is ignored.
       replaceOldest: bool=; At the limit of devices, unlinks the one that was seen least recently.
       invite: string=; The invitation that registering may need.
       caFile: string=; A PEM file of the certificate authorities to trust in place of the system's.
@@ -362,7 +361,6 @@ calls:
       height: int?
       duration: duration?
       thumbnail: bytes?; A JPEG file of at most 16 KiB.
-      refuseLocation: bool=; Is ignored. A photo or recording whose metadata cannot be removed is always refused, unless its kind is document.
       plain: bool=; Does not encrypt, as profile pictures and group icons need.
     returns: MediaContent
   saveMedia: {doc: Downloads a file into a directory and returns its path., progress: true, args: {media: Media, directory: string}, returns: string}

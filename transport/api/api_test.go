@@ -34,7 +34,7 @@ func TestCalls(t *testing.T) {
 		{"POST", "/v1/users", `{"user":"alice","password":"correct horse"}`, nil,
 			[]string{`{"user":"alice","register":{"password":"$argon2id$*`}, 409, `{"type":"about:blank","title":"Conflict","status":409,"detail":"user: the name is taken","code":"already_exists","retryable":false}`},
 		{"POST", "/v1/devices", `{"user":"alice","password":"correct horse","deviceName":"phone"}`, []string{"Authorization:"},
-			[]string{credentials, `{"user":"alice","linkDevice":{"name":"phone","password":"HASH","backlog":true,"refreshHash":"*`}, 201, `{"user":"alice","device":3,"token":"*`},
+			[]string{credentials, `{"user":"alice","linkDevice":{"name":"phone","password":"HASH","refreshHash":"*`}, 201, `{"user":"alice","device":3,"token":"*`},
 		{"POST", "/v1/tokens", ``, nil, []string{linked}, 201, `{"user":"alice","device":1,"token":"*`},
 		{"POST", "/v1/tokens", `{}`, nil, []string{linked}, 201, `{"user":"alice","device":1,"token":"*`},
 		{"POST", "/v1/tokens", `{"user":"alice","device":2,"password":"correct horse"}`, []string{"Authorization:"},

@@ -42,7 +42,7 @@ func createGroupInvite(g *groupCall) (rest.Reply, *nodepb.Fault) {
 
 // hashCode returns all that a group's actor learns of an invitation code. A code has
 // 128 random bits, so the hash needs no salt. People retype and paste codes, so case and
-// surrounding white space are ignored. So is the secret after a slash, which older SDKs do not take off.
+// surrounding white space are ignored. So is the secret after a slash, so that a whole token works as its code.
 func hashCode(code string) []byte {
 	code, _, _ = strings.Cut(code, "/")
 	sum := sha256.Sum256([]byte(strings.ToLower(strings.TrimSpace(code))))

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// An older SDK sends a whole token where the code belongs.
+// A client without an SDK may send a whole token where the code belongs.
 func TestACodeIsFoundWithItsSecret(t *testing.T) {
 	if !bytes.Equal(hashCode(" ABC/secret\n"), hashCode("abc")) || bytes.Equal(hashCode("abd/secret"), hashCode("abc")) {
 		t.Error("a token does not stand for its code")

@@ -55,14 +55,9 @@ async function tryListen(directory: string): Promise<Listener | undefined> {
   if (process.platform === "win32") return listen(`\\\\.\\pipe\\${name}`, await newId(name)).catch((e: unknown) => rethrowUnless(e, "EADDRINUSE"));
 
   // Inside the store, the socket also reaches other containers.
-  const [inside, outside] = [join(directory, "lock"), join(tmpdir(), name)];
-  // Release 0.8 listens outside if the path has more than 94 bytes.
-  for (const other of Buffer.byteLength(inside) > 94 ? await readdir(outside).catch(() => []) : []) {
-    if (await isListening(join(outside, other))) return undefined;
-  }
-  return tryListenIn(inside).catch((e: unknown) => {
+  return tryListenIn(join(directory, "lock")).catch((e: unknown) => {
     rethrowUnless(e, "ENOTSUP", "EOPNOTSUPP", "EPERM", "EINVAL"); // a file system without sockets
-    return tryListenIn(outside);
+    return tryListenIn(join(tmpdir(), name));
   });
 }
 

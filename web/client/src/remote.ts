@@ -9,14 +9,12 @@ import { tabVersion } from "./tab-lock.js";
 
 const finishedKept = 256;
 
-/** A call without a request cancels the one with its id. */
+/** A call without `versioned` cancels the one with its id. */
 export interface CipherCall {
   type: "cipher";
   id: string;
   /** An unknown request would stop the encryption. So a tab of a lower version ignores the call, and the calling tab takes over. */
   versioned?: { version: number; request: Request };
-  /** A tab of release 0.8 sends this in place of `versioned`. */
-  request?: Request;
 }
 
 export interface CipherReply {
@@ -87,15 +85,14 @@ export class CipherCallee {
     this.#reply = reply;
   }
 
-  async serve(run: (request: Request, signal: AbortSignal) => Promise<unknown>, call: CipherCall): Promise<void> {
-    const { id, request, version = 0 } = { ...call, ...call.versioned };
-    if (version > tabVersion) return;
-    if (!request) return this.#running.get(id)?.abort();
+  async serve(run: (request: Request, signal: AbortSignal) => Promise<unknown>, { id, versioned }: CipherCall): Promise<void> {
+    if (!versioned) return this.#running.get(id)?.abort();
+    if (versioned.version > tabVersion) return;
     if (this.#running.has(id) || this.#finished.includes(id)) return;
     const controller = new AbortController();
     this.#running.set(id, controller);
     try {
-      this.#reply({ type: "reply", id, result: await run(request, controller.signal) });
+      this.#reply({ type: "reply", id, result: await run(versioned.request, controller.signal) });
     } catch (e) {
       const error = problemOf(e);
       if (error.code !== "closed") this.#reply({ type: "reply", id, error }); // otherwise the next tab answers

@@ -27,7 +27,6 @@ export function tabLock(name: string, lost?: () => void, signal?: AbortSignal): 
       clearInterval(asking);
       unanswered = 0;
       channel.onmessage = ({ data }) => {
-        if (data === "who") channel.postMessage("here"); // release 0.8 asks without a version
         if (typeof data === "number" && data <= tabVersion) channel.postMessage(`here ${data}`);
       };
       granted(release);
@@ -48,8 +47,6 @@ export function tabLock(name: string, lost?: () => void, signal?: AbortSignal): 
     };
 
     const asking = setInterval(() => void ask().catch(end), askEveryMs);
-    // A tab of release 0.8 takes the lock only from a holder that also has the lock `.yields`.
-    navigator.locks.request(`${name}.yields`, { mode: "shared" }, () => released).catch(end);
     navigator.locks.request(name, { signal: waiting.signal }, hold).catch((e: Error) => waiting.signal.aborted || end(e));
     void released.then(() => {
       clearInterval(asking);

@@ -1,10 +1,8 @@
 // Clients of one fileStore that cannot reach each other's sockets: on two machines, in two containers, and through a hard link.
 
 import assert from "node:assert/strict";
-import { createHash } from "node:crypto";
-import { once } from "node:events";
 import fs from "node:fs";
-import { link, mkdir, mkdtemp, readdir, rename, rm, writeFile } from "node:fs/promises";
+import { link, mkdtemp, readdir, rename, rm } from "node:fs/promises";
 import { syncBuiltinESMExports } from "node:module";
 import net from "node:net";
 import os from "node:os";
@@ -141,22 +139,6 @@ test("a container that restarts after a crash, with a new hostname, opens its st
   kernels.clear();
   place.hostname = "second";
   assert.deepEqual(await recordsOf(path), { a: "1" });
-});
-
-test("a store that is open in 0.8 is refused", async (t) => {
-  const short = await begin(t);
-  const long = join(short, "l".repeat(90));
-  const outside = join(os.tmpdir(), `rookery-${createHash("sha256").update(long).digest("hex").slice(0, 24)}`);
-  for (const [path, folder] of [[short, join(short, "lock")], [long, outside]]) {
-    await mkdir(folder);
-    const earlier = net.createServer((socket) => socket.destroy()).unref();
-    await once(earlier.listen({ path: join(folder, "0123abcd") }), "listening");
-    await assert.rejects(meanwhile(t, open(t, path)), locked);
-    await once(earlier.close(), "close");
-
-    await writeFile(join(folder, "0123abcd"), ""); // as after a crash
-    await open(t, path);
-  }
 });
 
 test("a store with a hard link opens, and the link's client writes to a copy", async (t) => {

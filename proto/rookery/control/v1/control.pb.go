@@ -544,8 +544,6 @@ type Settings struct {
 	HistoryQuota int64 `protobuf:"varint,162,opt,name=history_quota,json=historyQuota,proto3" json:"history_quota,omitempty"`
 	// history_starting is the version that turned history on, until every data node has saved it.
 	HistoryStarting uint64 `protobuf:"varint,164,opt,name=history_starting,json=historyStarting,proto3" json:"history_starting,omitempty"`
-	// Only releases up to 0.8 use misled_until.
-	MisledUntil uint64 `protobuf:"varint,170,opt,name=misled_until,json=misledUntil,proto3" json:"misled_until,omitempty"`
 	// expiry_time is the time in Unix milliseconds that the cluster has reached. Data ages by
 	// it. It is behind the clocks after a gap in time.
 	ExpiryTime uint64 `protobuf:"varint,180,opt,name=expiry_time,json=expiryTime,proto3" json:"expiry_time,omitempty"`
@@ -632,13 +630,6 @@ func (x *Settings) GetHistoryQuota() int64 {
 func (x *Settings) GetHistoryStarting() uint64 {
 	if x != nil {
 		return x.HistoryStarting
-	}
-	return 0
-}
-
-func (x *Settings) GetMisledUntil() uint64 {
-	if x != nil {
-		return x.MisledUntil
 	}
 	return 0
 }
@@ -3437,15 +3428,14 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\arevoked\x18\x05 \x01(\bR\arevoked\"8\n" +
 	"\x06Record\x12\x14\n" +
 	"\x05value\x18\x01 \x01(\fR\x05value\x12\x18\n" +
-	"\aexpires\x18\x02 \x01(\x04R\aexpires\"\x8c\x05\n" +
+	"\aexpires\x18\x02 \x01(\x04R\aexpires\"\xf0\x04\n" +
 	"\bSettings\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12@\n" +
 	"\x06values\x18\x02 \x03(\v2(.rookery.control.v1.Settings.ValuesEntryR\x06values\x12\x19\n" +
 	"\ahistory\x18\xa0\x01 \x01(\x03R\ahistory\x12$\n" +
 	"\rhistory_floor\x18\xa1\x01 \x01(\x04R\fhistoryFloor\x12$\n" +
 	"\rhistory_quota\x18\xa2\x01 \x01(\x03R\fhistoryQuota\x12*\n" +
-	"\x10history_starting\x18\xa4\x01 \x01(\x04R\x0fhistoryStarting\x12\"\n" +
-	"\fmisled_until\x18\xaa\x01 \x01(\x04R\vmisledUntil\x12 \n" +
+	"\x10history_starting\x18\xa4\x01 \x01(\x04R\x0fhistoryStarting\x12 \n" +
 	"\vexpiry_time\x18\xb4\x01 \x01(\x04R\n" +
 	"expiryTime\x12-\n" +
 	"\x12history_offered_by\x18\xb5\x01 \x01(\rR\x10historyOfferedBy\x12L\n" +
@@ -3459,7 +3449,7 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a]\n" +
 	"\x0fRememberedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x124\n" +
-	"\x05value\x18\x02 \x01(\v2\x1e.rookery.control.v1.RememberedR\x05value:\x028\x01J\x06\b\xa3\x01\x10\xa4\x01\"<\n" +
+	"\x05value\x18\x02 \x01(\v2\x1e.rookery.control.v1.RememberedR\x05value:\x028\x01J\x06\b\xa3\x01\x10\xa4\x01J\x06\b\xaa\x01\x10\xab\x01\"<\n" +
 	"\n" +
 	"Remembered\x12\x14\n" +
 	"\x05value\x18\x01 \x01(\tR\x05value\x12\x18\n" +

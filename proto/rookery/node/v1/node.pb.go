@@ -211,7 +211,7 @@ type Detach struct {
 	Acked uint64 `protobuf:"varint,2,opt,name=acked,proto3" json:"acked,omitempty"`
 	// again repeats only acked. It ends no session, and may be dropped.
 	Again bool `protobuf:"varint,3,opt,name=again,proto3" json:"again,omitempty"`
-	// moving says that the device was sent to another node, and should be back in a moment. Older nodes ignore this.
+	// moving says that the device was sent to another node, and should be back in a moment.
 	Moving        bool `protobuf:"varint,4,opt,name=moving,proto3" json:"moving,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1165,8 +1165,6 @@ type Ask struct {
 	//	*Ask_Dismiss
 	//	*Ask_GetRelation
 	//	*Ask_CountStranger
-	//	*Ask_NoteKeyLookup
-	//	*Ask_CorrectKeyLookups
 	//	*Ask_ReadHistory
 	//	*Ask_ClearHistory
 	//	*Ask_AwaitCopies
@@ -1732,24 +1730,6 @@ func (x *Ask) GetCountStranger() *CountStranger {
 	return nil
 }
 
-func (x *Ask) GetNoteKeyLookup() *NoteKeyLookup {
-	if x != nil {
-		if x, ok := x.Body.(*Ask_NoteKeyLookup); ok {
-			return x.NoteKeyLookup
-		}
-	}
-	return nil
-}
-
-func (x *Ask) GetCorrectKeyLookups() *CorrectKeyLookups {
-	if x != nil {
-		if x, ok := x.Body.(*Ask_CorrectKeyLookups); ok {
-			return x.CorrectKeyLookups
-		}
-	}
-	return nil
-}
-
 func (x *Ask) GetReadHistory() *ReadHistory {
 	if x != nil {
 		if x, ok := x.Body.(*Ask_ReadHistory); ok {
@@ -2170,14 +2150,6 @@ type Ask_CountStranger struct {
 	CountStranger *CountStranger `protobuf:"bytes,211,opt,name=count_stranger,json=countStranger,proto3,oneof"`
 }
 
-type Ask_NoteKeyLookup struct {
-	NoteKeyLookup *NoteKeyLookup `protobuf:"bytes,212,opt,name=note_key_lookup,json=noteKeyLookup,proto3,oneof"`
-}
-
-type Ask_CorrectKeyLookups struct {
-	CorrectKeyLookups *CorrectKeyLookups `protobuf:"bytes,213,opt,name=correct_key_lookups,json=correctKeyLookups,proto3,oneof"`
-}
-
 type Ask_ReadHistory struct {
 	ReadHistory *ReadHistory `protobuf:"bytes,140,opt,name=read_history,json=readHistory,proto3,oneof"`
 }
@@ -2374,10 +2346,6 @@ func (*Ask_GetRelation) isAsk_Body() {}
 
 func (*Ask_CountStranger) isAsk_Body() {}
 
-func (*Ask_NoteKeyLookup) isAsk_Body() {}
-
-func (*Ask_CorrectKeyLookups) isAsk_Body() {}
-
 func (*Ask_ReadHistory) isAsk_Body() {}
 
 func (*Ask_ClearHistory) isAsk_Body() {}
@@ -2528,16 +2496,13 @@ func (*GetCredentials) Descriptor() ([]byte, []int) {
 // LinkDevice links a new device; password is the PHC string that was
 // verified, and must still be the account's.
 type LinkDevice struct {
-	state    protoimpl.MessageState `protogen:"open.v1"`
-	Name     string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Password string                 `protobuf:"bytes,2,opt,name=password,proto3" json:"password,omitempty"`
-	// backlog and encrypted_backlog are always set. Only a node of release 0.8 reads them.
-	Backlog          bool   `protobuf:"varint,3,opt,name=backlog,proto3" json:"backlog,omitempty"`
-	ReplaceOldest    bool   `protobuf:"varint,4,opt,name=replace_oldest,json=replaceOldest,proto3" json:"replace_oldest,omitempty"`
-	RefreshHash      []byte `protobuf:"bytes,5,opt,name=refresh_hash,json=refreshHash,proto3" json:"refresh_hash,omitempty"` // see DeviceRow
-	EncryptedBacklog bool   `protobuf:"varint,6,opt,name=encrypted_backlog,json=encryptedBacklog,proto3" json:"encrypted_backlog,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Password      string                 `protobuf:"bytes,2,opt,name=password,proto3" json:"password,omitempty"`
+	ReplaceOldest bool                   `protobuf:"varint,4,opt,name=replace_oldest,json=replaceOldest,proto3" json:"replace_oldest,omitempty"`
+	RefreshHash   []byte                 `protobuf:"bytes,5,opt,name=refresh_hash,json=refreshHash,proto3" json:"refresh_hash,omitempty"` // see DeviceRow
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *LinkDevice) Reset() {
@@ -2584,13 +2549,6 @@ func (x *LinkDevice) GetPassword() string {
 	return ""
 }
 
-func (x *LinkDevice) GetBacklog() bool {
-	if x != nil {
-		return x.Backlog
-	}
-	return false
-}
-
 func (x *LinkDevice) GetReplaceOldest() bool {
 	if x != nil {
 		return x.ReplaceOldest
@@ -2605,19 +2563,12 @@ func (x *LinkDevice) GetRefreshHash() []byte {
 	return nil
 }
 
-func (x *LinkDevice) GetEncryptedBacklog() bool {
-	if x != nil {
-		return x.EncryptedBacklog
-	}
-	return false
-}
-
 // CheckRefresh is answered by Done if the device is linked and has this hash.
 type CheckRefresh struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Device uint32                 `protobuf:"varint,1,opt,name=device,proto3" json:"device,omitempty"`
 	Hash   []byte                 `protobuf:"bytes,2,opt,name=hash,proto3" json:"hash,omitempty"`
-	// report_lost asks for the reason device_lost where it applies. An older node ignores it.
+	// report_lost asks for the reason device_lost where it applies.
 	ReportLost bool `protobuf:"varint,3,opt,name=report_lost,json=reportLost,proto3" json:"report_lost,omitempty"`
 	// had_token says that the caller has shown a token of this device, perhaps an expired one.
 	HadToken      bool `protobuf:"varint,4,opt,name=had_token,json=hadToken,proto3" json:"had_token,omitempty"`
@@ -4258,7 +4209,6 @@ type Notice struct {
 	Id    []byte `protobuf:"bytes,4,opt,name=id,proto3" json:"id,omitempty"`
 	Draft string `protobuf:"bytes,5,opt,name=draft,proto3" json:"draft,omitempty"`
 	// to is the user whose session it is for, since the ids of connections recur.
-	// Nodes of release 0.7 neither set nor check it.
 	To            string `protobuf:"bytes,6,opt,name=to,proto3" json:"to,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -8792,7 +8742,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\"T\n" +
 	"\vDevicesSeen\x12/\n" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\x12\x14\n" +
-	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\"\xff'\n" +
+	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\"\xed&\n" +
 	"\x03Ask\x12\x18\n" +
 	"\arequest\x18\x01 \x01(\x04R\arequest\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12\x14\n" +
@@ -8868,9 +8818,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x0enote_push_host\x18` \x01(\v2\x1d.rookery.node.v1.NotePushHostH\x00R\fnotePushHost\x124\n" +
 	"\adismiss\x18a \x01(\v2\x18.rookery.node.v1.DismissH\x00R\adismiss\x12B\n" +
 	"\fget_relation\x18\xd2\x01 \x01(\v2\x1c.rookery.node.v1.GetRelationH\x00R\vgetRelation\x12H\n" +
-	"\x0ecount_stranger\x18\xd3\x01 \x01(\v2\x1e.rookery.node.v1.CountStrangerH\x00R\rcountStranger\x12I\n" +
-	"\x0fnote_key_lookup\x18\xd4\x01 \x01(\v2\x1e.rookery.node.v1.NoteKeyLookupH\x00R\rnoteKeyLookup\x12U\n" +
-	"\x13correct_key_lookups\x18\xd5\x01 \x01(\v2\".rookery.node.v1.CorrectKeyLookupsH\x00R\x11correctKeyLookups\x12B\n" +
+	"\x0ecount_stranger\x18\xd3\x01 \x01(\v2\x1e.rookery.node.v1.CountStrangerH\x00R\rcountStranger\x12B\n" +
 	"\fread_history\x18\x8c\x01 \x01(\v2\x1c.rookery.node.v1.ReadHistoryH\x00R\vreadHistory\x12E\n" +
 	"\rclear_history\x18\x8d\x01 \x01(\v2\x1d.rookery.node.v1.ClearHistoryH\x00R\fclearHistory\x12B\n" +
 	"\fawait_copies\x18\xa0\x01 \x01(\v2\x1c.rookery.node.v1.AwaitCopiesH\x00R\vawaitCopies\x12?\n" +
@@ -8905,20 +8853,18 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x05purge\x18\xa2\x02 \x01(\v2\x1d.rookery.node.v1.PurgeRequestH\x00R\x05purge\x12K\n" +
 	"\x0flist_recipients\x18\xa3\x02 \x01(\v2\x1f.rookery.node.v1.ListRecipientsH\x00R\x0elistRecipients\x129\n" +
 	"\tlist_sent\x18\xa4\x02 \x01(\v2\x19.rookery.node.v1.ListSentH\x00R\blistSentB\x06\n" +
-	"\x04body\"V\n" +
+	"\x04bodyJ\x06\b\xd4\x01\x10\xd5\x01J\x06\b\xd5\x01\x10\xd6\x01\"V\n" +
 	"\bRegister\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bpassword\x18\x02 \x01(\tR\bpassword\x12\x1a\n" +
 	"\bspelling\x18\x03 \x01(\tR\bspelling\"\x10\n" +
-	"\x0eGetCredentials\"\xcd\x01\n" +
+	"\x0eGetCredentials\"\x92\x01\n" +
 	"\n" +
 	"LinkDevice\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
-	"\bpassword\x18\x02 \x01(\tR\bpassword\x12\x18\n" +
-	"\abacklog\x18\x03 \x01(\bR\abacklog\x12%\n" +
+	"\bpassword\x18\x02 \x01(\tR\bpassword\x12%\n" +
 	"\x0ereplace_oldest\x18\x04 \x01(\bR\rreplaceOldest\x12!\n" +
-	"\frefresh_hash\x18\x05 \x01(\fR\vrefreshHash\x12+\n" +
-	"\x11encrypted_backlog\x18\x06 \x01(\bR\x10encryptedBacklog\"x\n" +
+	"\frefresh_hash\x18\x05 \x01(\fR\vrefreshHashJ\x04\b\x03\x10\x04J\x04\b\x06\x10\a\"x\n" +
 	"\fCheckRefresh\x12\x16\n" +
 	"\x06device\x18\x01 \x01(\rR\x06device\x12\x12\n" +
 	"\x04hash\x18\x02 \x01(\fR\x04hash\x12\x1f\n" +
@@ -9505,69 +9451,67 @@ var file_rookery_node_v1_node_proto_goTypes = []any{
 	(*Dismiss)(nil),            // 117: rookery.node.v1.Dismiss
 	(*GetRelation)(nil),        // 118: rookery.node.v1.GetRelation
 	(*CountStranger)(nil),      // 119: rookery.node.v1.CountStranger
-	(*NoteKeyLookup)(nil),      // 120: rookery.node.v1.NoteKeyLookup
-	(*CorrectKeyLookups)(nil),  // 121: rookery.node.v1.CorrectKeyLookups
-	(*ReadHistory)(nil),        // 122: rookery.node.v1.ReadHistory
-	(*ClearHistory)(nil),       // 123: rookery.node.v1.ClearHistory
-	(*AwaitCopies)(nil),        // 124: rookery.node.v1.AwaitCopies
-	(*ReadLatest)(nil),         // 125: rookery.node.v1.ReadLatest
-	(*GetTimers)(nil),          // 126: rookery.node.v1.GetTimers
-	(*FindMessage)(nil),        // 127: rookery.node.v1.FindMessage
-	(*RemoveMessage)(nil),      // 128: rookery.node.v1.RemoveMessage
-	(*CheckHolds)(nil),         // 129: rookery.node.v1.CheckHolds
-	(*DropEvents)(nil),         // 130: rookery.node.v1.DropEvents
-	(*EraseWaiting)(nil),       // 131: rookery.node.v1.EraseWaiting
-	(*FailedJobs)(nil),         // 132: rookery.node.v1.FailedJobs
-	(*JournalRequest)(nil),     // 133: rookery.node.v1.JournalRequest
-	(*GetVault)(nil),           // 134: rookery.node.v1.GetVault
-	(*PutVault)(nil),           // 135: rookery.node.v1.PutVault
-	(*DeleteVault)(nil),        // 136: rookery.node.v1.DeleteVault
-	(*VaultLists)(nil),         // 137: rookery.node.v1.VaultLists
-	(*HasAccount)(nil),         // 138: rookery.node.v1.HasAccount
-	(*v1.MediaStep)(nil),       // 139: rookery.store.v1.MediaStep
-	(*ListChats)(nil),          // 140: rookery.node.v1.ListChats
-	(*ExportRows)(nil),         // 141: rookery.node.v1.ExportRows
-	(*PurgeRequest)(nil),       // 142: rookery.node.v1.PurgeRequest
-	(*ListRecipients)(nil),     // 143: rookery.node.v1.ListRecipients
-	(*ListSent)(nil),           // 144: rookery.node.v1.ListSent
-	(v1.Profile_Privacy)(0),    // 145: rookery.store.v1.Profile.Privacy
-	(*v1.Entry)(nil),           // 146: rookery.store.v1.Entry
-	(*MediaView)(nil),          // 147: rookery.node.v1.MediaView
-	(*UploadsView)(nil),        // 148: rookery.node.v1.UploadsView
-	(*ContactList)(nil),        // 149: rookery.node.v1.ContactList
-	(*StatusList)(nil),         // 150: rookery.node.v1.StatusList
-	(*PushView)(nil),           // 151: rookery.node.v1.PushView
-	(*ConversationList)(nil),   // 152: rookery.node.v1.ConversationList
-	(*HistoryPage)(nil),        // 153: rookery.node.v1.HistoryPage
-	(*v1.TimersRow)(nil),       // 154: rookery.store.v1.TimersRow
-	(*FailedJobList)(nil),      // 155: rookery.node.v1.FailedJobList
-	(*FoundMessage)(nil),       // 156: rookery.node.v1.FoundMessage
-	(*Keys)(nil),               // 157: rookery.node.v1.Keys
-	(*Vault)(nil),              // 158: rookery.node.v1.Vault
-	(*v1.GroupKeyRow)(nil),     // 159: rookery.store.v1.GroupKeyRow
-	(*JournalPage)(nil),        // 160: rookery.node.v1.JournalPage
-	(*QuoteVerdicts)(nil),      // 161: rookery.node.v1.QuoteVerdicts
-	(*BanList)(nil),            // 162: rookery.node.v1.BanList
-	(*InviteList)(nil),         // 163: rookery.node.v1.InviteList
-	(*InvitePreview)(nil),      // 164: rookery.node.v1.InvitePreview
-	(*Relation)(nil),           // 165: rookery.node.v1.Relation
-	(*ChatList)(nil),           // 166: rookery.node.v1.ChatList
-	(*ExportedRows)(nil),       // 167: rookery.node.v1.ExportedRows
-	(*v1.Purge)(nil),           // 168: rookery.store.v1.Purge
-	(*RecipientList)(nil),      // 169: rookery.node.v1.RecipientList
-	(*SentList)(nil),           // 170: rookery.node.v1.SentList
-	(*v1.DeviceRow)(nil),       // 171: rookery.store.v1.DeviceRow
-	(*v1.Profile)(nil),         // 172: rookery.store.v1.Profile
-	(*ListBans)(nil),           // 173: rookery.node.v1.ListBans
-	(*LiftBan)(nil),            // 174: rookery.node.v1.LiftBan
-	(*ListInvites)(nil),        // 175: rookery.node.v1.ListInvites
-	(*PreviewInvite)(nil),      // 176: rookery.node.v1.PreviewInvite
-	(*FindAuthor)(nil),         // 177: rookery.node.v1.FindAuthor
-	(*v1.GroupSettings)(nil),   // 178: rookery.store.v1.GroupSettings
-	(*v1.GroupMember)(nil),     // 179: rookery.store.v1.GroupMember
-	(v1.GroupSettings_Who)(0),  // 180: rookery.store.v1.GroupSettings.Who
-	(v1.GroupMember_Role)(0),   // 181: rookery.store.v1.GroupMember.Role
-	(*v1.GroupTimer)(nil),      // 182: rookery.store.v1.GroupTimer
+	(*ReadHistory)(nil),        // 120: rookery.node.v1.ReadHistory
+	(*ClearHistory)(nil),       // 121: rookery.node.v1.ClearHistory
+	(*AwaitCopies)(nil),        // 122: rookery.node.v1.AwaitCopies
+	(*ReadLatest)(nil),         // 123: rookery.node.v1.ReadLatest
+	(*GetTimers)(nil),          // 124: rookery.node.v1.GetTimers
+	(*FindMessage)(nil),        // 125: rookery.node.v1.FindMessage
+	(*RemoveMessage)(nil),      // 126: rookery.node.v1.RemoveMessage
+	(*CheckHolds)(nil),         // 127: rookery.node.v1.CheckHolds
+	(*DropEvents)(nil),         // 128: rookery.node.v1.DropEvents
+	(*EraseWaiting)(nil),       // 129: rookery.node.v1.EraseWaiting
+	(*FailedJobs)(nil),         // 130: rookery.node.v1.FailedJobs
+	(*JournalRequest)(nil),     // 131: rookery.node.v1.JournalRequest
+	(*GetVault)(nil),           // 132: rookery.node.v1.GetVault
+	(*PutVault)(nil),           // 133: rookery.node.v1.PutVault
+	(*DeleteVault)(nil),        // 134: rookery.node.v1.DeleteVault
+	(*VaultLists)(nil),         // 135: rookery.node.v1.VaultLists
+	(*HasAccount)(nil),         // 136: rookery.node.v1.HasAccount
+	(*v1.MediaStep)(nil),       // 137: rookery.store.v1.MediaStep
+	(*ListChats)(nil),          // 138: rookery.node.v1.ListChats
+	(*ExportRows)(nil),         // 139: rookery.node.v1.ExportRows
+	(*PurgeRequest)(nil),       // 140: rookery.node.v1.PurgeRequest
+	(*ListRecipients)(nil),     // 141: rookery.node.v1.ListRecipients
+	(*ListSent)(nil),           // 142: rookery.node.v1.ListSent
+	(v1.Profile_Privacy)(0),    // 143: rookery.store.v1.Profile.Privacy
+	(*v1.Entry)(nil),           // 144: rookery.store.v1.Entry
+	(*MediaView)(nil),          // 145: rookery.node.v1.MediaView
+	(*UploadsView)(nil),        // 146: rookery.node.v1.UploadsView
+	(*ContactList)(nil),        // 147: rookery.node.v1.ContactList
+	(*StatusList)(nil),         // 148: rookery.node.v1.StatusList
+	(*PushView)(nil),           // 149: rookery.node.v1.PushView
+	(*ConversationList)(nil),   // 150: rookery.node.v1.ConversationList
+	(*HistoryPage)(nil),        // 151: rookery.node.v1.HistoryPage
+	(*v1.TimersRow)(nil),       // 152: rookery.store.v1.TimersRow
+	(*FailedJobList)(nil),      // 153: rookery.node.v1.FailedJobList
+	(*FoundMessage)(nil),       // 154: rookery.node.v1.FoundMessage
+	(*Keys)(nil),               // 155: rookery.node.v1.Keys
+	(*Vault)(nil),              // 156: rookery.node.v1.Vault
+	(*v1.GroupKeyRow)(nil),     // 157: rookery.store.v1.GroupKeyRow
+	(*JournalPage)(nil),        // 158: rookery.node.v1.JournalPage
+	(*QuoteVerdicts)(nil),      // 159: rookery.node.v1.QuoteVerdicts
+	(*BanList)(nil),            // 160: rookery.node.v1.BanList
+	(*InviteList)(nil),         // 161: rookery.node.v1.InviteList
+	(*InvitePreview)(nil),      // 162: rookery.node.v1.InvitePreview
+	(*Relation)(nil),           // 163: rookery.node.v1.Relation
+	(*ChatList)(nil),           // 164: rookery.node.v1.ChatList
+	(*ExportedRows)(nil),       // 165: rookery.node.v1.ExportedRows
+	(*v1.Purge)(nil),           // 166: rookery.store.v1.Purge
+	(*RecipientList)(nil),      // 167: rookery.node.v1.RecipientList
+	(*SentList)(nil),           // 168: rookery.node.v1.SentList
+	(*v1.DeviceRow)(nil),       // 169: rookery.store.v1.DeviceRow
+	(*v1.Profile)(nil),         // 170: rookery.store.v1.Profile
+	(*ListBans)(nil),           // 171: rookery.node.v1.ListBans
+	(*LiftBan)(nil),            // 172: rookery.node.v1.LiftBan
+	(*ListInvites)(nil),        // 173: rookery.node.v1.ListInvites
+	(*PreviewInvite)(nil),      // 174: rookery.node.v1.PreviewInvite
+	(*FindAuthor)(nil),         // 175: rookery.node.v1.FindAuthor
+	(*v1.GroupSettings)(nil),   // 176: rookery.store.v1.GroupSettings
+	(*v1.GroupMember)(nil),     // 177: rookery.store.v1.GroupMember
+	(v1.GroupSettings_Who)(0),  // 178: rookery.store.v1.GroupSettings.Who
+	(v1.GroupMember_Role)(0),   // 179: rookery.store.v1.GroupMember.Role
+	(*v1.GroupTimer)(nil),      // 180: rookery.store.v1.GroupTimer
 }
 var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	0,   // 0: rookery.node.v1.Attach.origin:type_name -> rookery.node.v1.Origin
@@ -9633,149 +9577,147 @@ var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	117, // 60: rookery.node.v1.Ask.dismiss:type_name -> rookery.node.v1.Dismiss
 	118, // 61: rookery.node.v1.Ask.get_relation:type_name -> rookery.node.v1.GetRelation
 	119, // 62: rookery.node.v1.Ask.count_stranger:type_name -> rookery.node.v1.CountStranger
-	120, // 63: rookery.node.v1.Ask.note_key_lookup:type_name -> rookery.node.v1.NoteKeyLookup
-	121, // 64: rookery.node.v1.Ask.correct_key_lookups:type_name -> rookery.node.v1.CorrectKeyLookups
-	122, // 65: rookery.node.v1.Ask.read_history:type_name -> rookery.node.v1.ReadHistory
-	123, // 66: rookery.node.v1.Ask.clear_history:type_name -> rookery.node.v1.ClearHistory
-	124, // 67: rookery.node.v1.Ask.await_copies:type_name -> rookery.node.v1.AwaitCopies
-	125, // 68: rookery.node.v1.Ask.read_latest:type_name -> rookery.node.v1.ReadLatest
-	126, // 69: rookery.node.v1.Ask.get_timers:type_name -> rookery.node.v1.GetTimers
-	127, // 70: rookery.node.v1.Ask.find_message:type_name -> rookery.node.v1.FindMessage
-	128, // 71: rookery.node.v1.Ask.remove_message:type_name -> rookery.node.v1.RemoveMessage
-	129, // 72: rookery.node.v1.Ask.check_holds:type_name -> rookery.node.v1.CheckHolds
-	130, // 73: rookery.node.v1.Ask.drop_events:type_name -> rookery.node.v1.DropEvents
-	131, // 74: rookery.node.v1.Ask.erase_waiting:type_name -> rookery.node.v1.EraseWaiting
-	132, // 75: rookery.node.v1.Ask.failed_jobs:type_name -> rookery.node.v1.FailedJobs
-	133, // 76: rookery.node.v1.Ask.journal:type_name -> rookery.node.v1.JournalRequest
-	134, // 77: rookery.node.v1.Ask.get_vault:type_name -> rookery.node.v1.GetVault
-	135, // 78: rookery.node.v1.Ask.put_vault:type_name -> rookery.node.v1.PutVault
-	136, // 79: rookery.node.v1.Ask.delete_vault:type_name -> rookery.node.v1.DeleteVault
-	137, // 80: rookery.node.v1.Ask.vault_lists:type_name -> rookery.node.v1.VaultLists
-	138, // 81: rookery.node.v1.Ask.has_account:type_name -> rookery.node.v1.HasAccount
-	59,  // 82: rookery.node.v1.Ask.resolve_group_key:type_name -> rookery.node.v1.ResolveGroupKey
-	139, // 83: rookery.node.v1.Ask.holds_media:type_name -> rookery.store.v1.MediaStep
-	140, // 84: rookery.node.v1.Ask.list_chats:type_name -> rookery.node.v1.ListChats
-	141, // 85: rookery.node.v1.Ask.export_rows:type_name -> rookery.node.v1.ExportRows
-	142, // 86: rookery.node.v1.Ask.purge:type_name -> rookery.node.v1.PurgeRequest
-	143, // 87: rookery.node.v1.Ask.list_recipients:type_name -> rookery.node.v1.ListRecipients
-	144, // 88: rookery.node.v1.Ask.list_sent:type_name -> rookery.node.v1.ListSent
-	145, // 89: rookery.node.v1.PatchProfile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
-	145, // 90: rookery.node.v1.PatchProfile.groups:type_name -> rookery.store.v1.Profile.Privacy
-	145, // 91: rookery.node.v1.PatchProfile.read_receipts:type_name -> rookery.store.v1.Profile.Privacy
-	28,  // 92: rookery.node.v1.List.park:type_name -> rookery.node.v1.Park
-	0,   // 93: rookery.node.v1.Unpark.origin:type_name -> rookery.node.v1.Origin
-	37,  // 94: rookery.node.v1.Attached.error:type_name -> rookery.node.v1.Fault
-	146, // 95: rookery.node.v1.Page.entries:type_name -> rookery.store.v1.Entry
-	33,  // 96: rookery.node.v1.Page.ephemeral:type_name -> rookery.node.v1.Ephemeral
-	41,  // 97: rookery.node.v1.Ephemeral.notice:type_name -> rookery.node.v1.Notice
-	42,  // 98: rookery.node.v1.Ephemeral.ring:type_name -> rookery.node.v1.Ring
-	146, // 99: rookery.node.v1.Push.entry:type_name -> rookery.store.v1.Entry
-	95,  // 100: rookery.node.v1.Sent.rewrite:type_name -> rookery.store.v1.Rewrite
-	37,  // 101: rookery.node.v1.Refused.fault:type_name -> rookery.node.v1.Fault
-	39,  // 102: rookery.node.v1.Fault.missing:type_name -> rookery.node.v1.DeviceRef
-	39,  // 103: rookery.node.v1.Fault.extra:type_name -> rookery.node.v1.DeviceRef
-	38,  // 104: rookery.node.v1.Fault.devices:type_name -> rookery.node.v1.SeenDevice
-	0,   // 105: rookery.node.v1.Notice.from:type_name -> rookery.node.v1.Origin
-	0,   // 106: rookery.node.v1.Ring.from:type_name -> rookery.node.v1.Origin
-	37,  // 107: rookery.node.v1.Answer.fault:type_name -> rookery.node.v1.Fault
-	48,  // 108: rookery.node.v1.Answer.done:type_name -> rookery.node.v1.Done
-	49,  // 109: rookery.node.v1.Answer.credentials:type_name -> rookery.node.v1.Credentials
-	50,  // 110: rookery.node.v1.Answer.linked:type_name -> rookery.node.v1.Linked
-	51,  // 111: rookery.node.v1.Answer.devices:type_name -> rookery.node.v1.DeviceList
-	52,  // 112: rookery.node.v1.Answer.profile:type_name -> rookery.node.v1.ProfileView
-	35,  // 113: rookery.node.v1.Answer.sent:type_name -> rookery.node.v1.Sent
-	32,  // 114: rookery.node.v1.Answer.page:type_name -> rookery.node.v1.Page
-	46,  // 115: rookery.node.v1.Answer.woken:type_name -> rookery.node.v1.Woken
-	54,  // 116: rookery.node.v1.Answer.reserved:type_name -> rookery.node.v1.Reserved
-	56,  // 117: rookery.node.v1.Answer.group_ids:type_name -> rookery.node.v1.GroupIDs
-	75,  // 118: rookery.node.v1.Answer.group:type_name -> rookery.node.v1.GroupView
-	76,  // 119: rookery.node.v1.Answer.group_members:type_name -> rookery.node.v1.GroupMembers
-	77,  // 120: rookery.node.v1.Answer.group_receipts:type_name -> rookery.node.v1.GroupReceipts
-	74,  // 121: rookery.node.v1.Answer.needs_account:type_name -> rookery.node.v1.NeedsAccount
-	83,  // 122: rookery.node.v1.Answer.name_info:type_name -> rookery.node.v1.NameInfo
-	86,  // 123: rookery.node.v1.Answer.block_list:type_name -> rookery.node.v1.BlockList
-	89,  // 124: rookery.node.v1.Answer.user_details:type_name -> rookery.node.v1.UserDetails
-	92,  // 125: rookery.node.v1.Answer.user_list:type_name -> rookery.node.v1.UserList
-	93,  // 126: rookery.node.v1.Answer.name_index:type_name -> rookery.node.v1.NameIndex
-	147, // 127: rookery.node.v1.Answer.media:type_name -> rookery.node.v1.MediaView
-	148, // 128: rookery.node.v1.Answer.uploads:type_name -> rookery.node.v1.UploadsView
-	149, // 129: rookery.node.v1.Answer.contacts:type_name -> rookery.node.v1.ContactList
-	150, // 130: rookery.node.v1.Answer.statuses:type_name -> rookery.node.v1.StatusList
-	151, // 131: rookery.node.v1.Answer.push:type_name -> rookery.node.v1.PushView
-	152, // 132: rookery.node.v1.Answer.conversations:type_name -> rookery.node.v1.ConversationList
-	153, // 133: rookery.node.v1.Answer.history_page:type_name -> rookery.node.v1.HistoryPage
-	154, // 134: rookery.node.v1.Answer.timers:type_name -> rookery.store.v1.TimersRow
-	155, // 135: rookery.node.v1.Answer.failed_jobs:type_name -> rookery.node.v1.FailedJobList
-	156, // 136: rookery.node.v1.Answer.found_message:type_name -> rookery.node.v1.FoundMessage
-	157, // 137: rookery.node.v1.Answer.keys:type_name -> rookery.node.v1.Keys
-	158, // 138: rookery.node.v1.Answer.vault:type_name -> rookery.node.v1.Vault
-	159, // 139: rookery.node.v1.Answer.group_key:type_name -> rookery.store.v1.GroupKeyRow
-	160, // 140: rookery.node.v1.Answer.journal:type_name -> rookery.node.v1.JournalPage
-	161, // 141: rookery.node.v1.Answer.quotes:type_name -> rookery.node.v1.QuoteVerdicts
-	162, // 142: rookery.node.v1.Answer.bans:type_name -> rookery.node.v1.BanList
-	163, // 143: rookery.node.v1.Answer.invites:type_name -> rookery.node.v1.InviteList
-	164, // 144: rookery.node.v1.Answer.preview:type_name -> rookery.node.v1.InvitePreview
-	165, // 145: rookery.node.v1.Answer.relation:type_name -> rookery.node.v1.Relation
-	166, // 146: rookery.node.v1.Answer.chats:type_name -> rookery.node.v1.ChatList
-	167, // 147: rookery.node.v1.Answer.exported:type_name -> rookery.node.v1.ExportedRows
-	168, // 148: rookery.node.v1.Answer.purge:type_name -> rookery.store.v1.Purge
-	169, // 149: rookery.node.v1.Answer.recipients:type_name -> rookery.node.v1.RecipientList
-	170, // 150: rookery.node.v1.Answer.sent_list:type_name -> rookery.node.v1.SentList
-	67,  // 151: rookery.node.v1.Answer.admissions:type_name -> rookery.node.v1.Admissions
-	171, // 152: rookery.node.v1.DeviceList.devices:type_name -> rookery.store.v1.DeviceRow
-	172, // 153: rookery.node.v1.ProfileView.profile:type_name -> rookery.store.v1.Profile
-	58,  // 154: rookery.node.v1.GroupRequest.create:type_name -> rookery.node.v1.CreateGroup
-	60,  // 155: rookery.node.v1.GroupRequest.get:type_name -> rookery.node.v1.GetGroup
-	61,  // 156: rookery.node.v1.GroupRequest.update:type_name -> rookery.node.v1.UpdateGroup
-	62,  // 157: rookery.node.v1.GroupRequest.delete:type_name -> rookery.node.v1.DeleteGroup
-	64,  // 158: rookery.node.v1.GroupRequest.list_members:type_name -> rookery.node.v1.ListMembers
-	65,  // 159: rookery.node.v1.GroupRequest.set_member:type_name -> rookery.node.v1.SetMember
-	68,  // 160: rookery.node.v1.GroupRequest.remove_member:type_name -> rookery.node.v1.RemoveMember
-	69,  // 161: rookery.node.v1.GroupRequest.create_invite:type_name -> rookery.node.v1.CreateInvite
-	70,  // 162: rookery.node.v1.GroupRequest.revoke_invite:type_name -> rookery.node.v1.RevokeInvite
-	71,  // 163: rookery.node.v1.GroupRequest.join:type_name -> rookery.node.v1.JoinGroup
-	72,  // 164: rookery.node.v1.GroupRequest.history:type_name -> rookery.node.v1.GroupHistory
-	73,  // 165: rookery.node.v1.GroupRequest.receipts:type_name -> rookery.node.v1.GetReceipts
-	127, // 166: rookery.node.v1.GroupRequest.find_message:type_name -> rookery.node.v1.FindMessage
-	128, // 167: rookery.node.v1.GroupRequest.remove_message:type_name -> rookery.node.v1.RemoveMessage
-	122, // 168: rookery.node.v1.GroupRequest.read_history:type_name -> rookery.node.v1.ReadHistory
-	125, // 169: rookery.node.v1.GroupRequest.read_latest:type_name -> rookery.node.v1.ReadLatest
-	123, // 170: rookery.node.v1.GroupRequest.clear_history:type_name -> rookery.node.v1.ClearHistory
-	173, // 171: rookery.node.v1.GroupRequest.list_bans:type_name -> rookery.node.v1.ListBans
-	174, // 172: rookery.node.v1.GroupRequest.lift_ban:type_name -> rookery.node.v1.LiftBan
-	175, // 173: rookery.node.v1.GroupRequest.list_invites:type_name -> rookery.node.v1.ListInvites
-	176, // 174: rookery.node.v1.GroupRequest.preview:type_name -> rookery.node.v1.PreviewInvite
-	122, // 175: rookery.node.v1.GroupRequest.read_own:type_name -> rookery.node.v1.ReadHistory
-	177, // 176: rookery.node.v1.GroupRequest.find_author:type_name -> rookery.node.v1.FindAuthor
-	66,  // 177: rookery.node.v1.GroupRequest.add_members:type_name -> rookery.node.v1.AddMembers
-	63,  // 178: rookery.node.v1.GroupRequest.close:type_name -> rookery.node.v1.CloseGroup
-	178, // 179: rookery.node.v1.CreateGroup.settings:type_name -> rookery.store.v1.GroupSettings
-	179, // 180: rookery.node.v1.CreateGroup.members:type_name -> rookery.store.v1.GroupMember
-	180, // 181: rookery.node.v1.UpdateGroup.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
-	180, // 182: rookery.node.v1.UpdateGroup.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
-	181, // 183: rookery.node.v1.SetMember.role:type_name -> rookery.store.v1.GroupMember.Role
-	179, // 184: rookery.node.v1.AddMembers.members:type_name -> rookery.store.v1.GroupMember
-	94,  // 185: rookery.node.v1.Admissions.refusals:type_name -> rookery.node.v1.Admissions.Refusal
-	178, // 186: rookery.node.v1.GroupView.settings:type_name -> rookery.store.v1.GroupSettings
-	181, // 187: rookery.node.v1.GroupView.role:type_name -> rookery.store.v1.GroupMember.Role
-	182, // 188: rookery.node.v1.GroupView.timers:type_name -> rookery.store.v1.GroupTimer
-	179, // 189: rookery.node.v1.GroupMembers.members:type_name -> rookery.store.v1.GroupMember
-	0,   // 190: rookery.node.v1.ReadChannel.origin:type_name -> rookery.node.v1.Origin
-	37,  // 191: rookery.node.v1.ChannelPage.fault:type_name -> rookery.node.v1.Fault
-	146, // 192: rookery.node.v1.ChannelPage.entries:type_name -> rookery.store.v1.Entry
-	146, // 193: rookery.node.v1.ChannelUpdate.entries:type_name -> rookery.store.v1.Entry
-	26,  // 194: rookery.node.v1.BlockList.blocks:type_name -> rookery.node.v1.SetBlock
-	88,  // 195: rookery.node.v1.UserDetails.summary:type_name -> rookery.node.v1.UserSummary
-	90,  // 196: rookery.node.v1.UserDetails.devices:type_name -> rookery.node.v1.DeviceDetails
-	172, // 197: rookery.node.v1.UserDetails.profile:type_name -> rookery.store.v1.Profile
-	171, // 198: rookery.node.v1.DeviceDetails.row:type_name -> rookery.store.v1.DeviceRow
-	88,  // 199: rookery.node.v1.UserList.users:type_name -> rookery.node.v1.UserSummary
-	37,  // 200: rookery.node.v1.Admissions.Refusal.fault:type_name -> rookery.node.v1.Fault
-	201, // [201:201] is the sub-list for method output_type
-	201, // [201:201] is the sub-list for method input_type
-	201, // [201:201] is the sub-list for extension type_name
-	201, // [201:201] is the sub-list for extension extendee
-	0,   // [0:201] is the sub-list for field type_name
+	120, // 63: rookery.node.v1.Ask.read_history:type_name -> rookery.node.v1.ReadHistory
+	121, // 64: rookery.node.v1.Ask.clear_history:type_name -> rookery.node.v1.ClearHistory
+	122, // 65: rookery.node.v1.Ask.await_copies:type_name -> rookery.node.v1.AwaitCopies
+	123, // 66: rookery.node.v1.Ask.read_latest:type_name -> rookery.node.v1.ReadLatest
+	124, // 67: rookery.node.v1.Ask.get_timers:type_name -> rookery.node.v1.GetTimers
+	125, // 68: rookery.node.v1.Ask.find_message:type_name -> rookery.node.v1.FindMessage
+	126, // 69: rookery.node.v1.Ask.remove_message:type_name -> rookery.node.v1.RemoveMessage
+	127, // 70: rookery.node.v1.Ask.check_holds:type_name -> rookery.node.v1.CheckHolds
+	128, // 71: rookery.node.v1.Ask.drop_events:type_name -> rookery.node.v1.DropEvents
+	129, // 72: rookery.node.v1.Ask.erase_waiting:type_name -> rookery.node.v1.EraseWaiting
+	130, // 73: rookery.node.v1.Ask.failed_jobs:type_name -> rookery.node.v1.FailedJobs
+	131, // 74: rookery.node.v1.Ask.journal:type_name -> rookery.node.v1.JournalRequest
+	132, // 75: rookery.node.v1.Ask.get_vault:type_name -> rookery.node.v1.GetVault
+	133, // 76: rookery.node.v1.Ask.put_vault:type_name -> rookery.node.v1.PutVault
+	134, // 77: rookery.node.v1.Ask.delete_vault:type_name -> rookery.node.v1.DeleteVault
+	135, // 78: rookery.node.v1.Ask.vault_lists:type_name -> rookery.node.v1.VaultLists
+	136, // 79: rookery.node.v1.Ask.has_account:type_name -> rookery.node.v1.HasAccount
+	59,  // 80: rookery.node.v1.Ask.resolve_group_key:type_name -> rookery.node.v1.ResolveGroupKey
+	137, // 81: rookery.node.v1.Ask.holds_media:type_name -> rookery.store.v1.MediaStep
+	138, // 82: rookery.node.v1.Ask.list_chats:type_name -> rookery.node.v1.ListChats
+	139, // 83: rookery.node.v1.Ask.export_rows:type_name -> rookery.node.v1.ExportRows
+	140, // 84: rookery.node.v1.Ask.purge:type_name -> rookery.node.v1.PurgeRequest
+	141, // 85: rookery.node.v1.Ask.list_recipients:type_name -> rookery.node.v1.ListRecipients
+	142, // 86: rookery.node.v1.Ask.list_sent:type_name -> rookery.node.v1.ListSent
+	143, // 87: rookery.node.v1.PatchProfile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
+	143, // 88: rookery.node.v1.PatchProfile.groups:type_name -> rookery.store.v1.Profile.Privacy
+	143, // 89: rookery.node.v1.PatchProfile.read_receipts:type_name -> rookery.store.v1.Profile.Privacy
+	28,  // 90: rookery.node.v1.List.park:type_name -> rookery.node.v1.Park
+	0,   // 91: rookery.node.v1.Unpark.origin:type_name -> rookery.node.v1.Origin
+	37,  // 92: rookery.node.v1.Attached.error:type_name -> rookery.node.v1.Fault
+	144, // 93: rookery.node.v1.Page.entries:type_name -> rookery.store.v1.Entry
+	33,  // 94: rookery.node.v1.Page.ephemeral:type_name -> rookery.node.v1.Ephemeral
+	41,  // 95: rookery.node.v1.Ephemeral.notice:type_name -> rookery.node.v1.Notice
+	42,  // 96: rookery.node.v1.Ephemeral.ring:type_name -> rookery.node.v1.Ring
+	144, // 97: rookery.node.v1.Push.entry:type_name -> rookery.store.v1.Entry
+	95,  // 98: rookery.node.v1.Sent.rewrite:type_name -> rookery.store.v1.Rewrite
+	37,  // 99: rookery.node.v1.Refused.fault:type_name -> rookery.node.v1.Fault
+	39,  // 100: rookery.node.v1.Fault.missing:type_name -> rookery.node.v1.DeviceRef
+	39,  // 101: rookery.node.v1.Fault.extra:type_name -> rookery.node.v1.DeviceRef
+	38,  // 102: rookery.node.v1.Fault.devices:type_name -> rookery.node.v1.SeenDevice
+	0,   // 103: rookery.node.v1.Notice.from:type_name -> rookery.node.v1.Origin
+	0,   // 104: rookery.node.v1.Ring.from:type_name -> rookery.node.v1.Origin
+	37,  // 105: rookery.node.v1.Answer.fault:type_name -> rookery.node.v1.Fault
+	48,  // 106: rookery.node.v1.Answer.done:type_name -> rookery.node.v1.Done
+	49,  // 107: rookery.node.v1.Answer.credentials:type_name -> rookery.node.v1.Credentials
+	50,  // 108: rookery.node.v1.Answer.linked:type_name -> rookery.node.v1.Linked
+	51,  // 109: rookery.node.v1.Answer.devices:type_name -> rookery.node.v1.DeviceList
+	52,  // 110: rookery.node.v1.Answer.profile:type_name -> rookery.node.v1.ProfileView
+	35,  // 111: rookery.node.v1.Answer.sent:type_name -> rookery.node.v1.Sent
+	32,  // 112: rookery.node.v1.Answer.page:type_name -> rookery.node.v1.Page
+	46,  // 113: rookery.node.v1.Answer.woken:type_name -> rookery.node.v1.Woken
+	54,  // 114: rookery.node.v1.Answer.reserved:type_name -> rookery.node.v1.Reserved
+	56,  // 115: rookery.node.v1.Answer.group_ids:type_name -> rookery.node.v1.GroupIDs
+	75,  // 116: rookery.node.v1.Answer.group:type_name -> rookery.node.v1.GroupView
+	76,  // 117: rookery.node.v1.Answer.group_members:type_name -> rookery.node.v1.GroupMembers
+	77,  // 118: rookery.node.v1.Answer.group_receipts:type_name -> rookery.node.v1.GroupReceipts
+	74,  // 119: rookery.node.v1.Answer.needs_account:type_name -> rookery.node.v1.NeedsAccount
+	83,  // 120: rookery.node.v1.Answer.name_info:type_name -> rookery.node.v1.NameInfo
+	86,  // 121: rookery.node.v1.Answer.block_list:type_name -> rookery.node.v1.BlockList
+	89,  // 122: rookery.node.v1.Answer.user_details:type_name -> rookery.node.v1.UserDetails
+	92,  // 123: rookery.node.v1.Answer.user_list:type_name -> rookery.node.v1.UserList
+	93,  // 124: rookery.node.v1.Answer.name_index:type_name -> rookery.node.v1.NameIndex
+	145, // 125: rookery.node.v1.Answer.media:type_name -> rookery.node.v1.MediaView
+	146, // 126: rookery.node.v1.Answer.uploads:type_name -> rookery.node.v1.UploadsView
+	147, // 127: rookery.node.v1.Answer.contacts:type_name -> rookery.node.v1.ContactList
+	148, // 128: rookery.node.v1.Answer.statuses:type_name -> rookery.node.v1.StatusList
+	149, // 129: rookery.node.v1.Answer.push:type_name -> rookery.node.v1.PushView
+	150, // 130: rookery.node.v1.Answer.conversations:type_name -> rookery.node.v1.ConversationList
+	151, // 131: rookery.node.v1.Answer.history_page:type_name -> rookery.node.v1.HistoryPage
+	152, // 132: rookery.node.v1.Answer.timers:type_name -> rookery.store.v1.TimersRow
+	153, // 133: rookery.node.v1.Answer.failed_jobs:type_name -> rookery.node.v1.FailedJobList
+	154, // 134: rookery.node.v1.Answer.found_message:type_name -> rookery.node.v1.FoundMessage
+	155, // 135: rookery.node.v1.Answer.keys:type_name -> rookery.node.v1.Keys
+	156, // 136: rookery.node.v1.Answer.vault:type_name -> rookery.node.v1.Vault
+	157, // 137: rookery.node.v1.Answer.group_key:type_name -> rookery.store.v1.GroupKeyRow
+	158, // 138: rookery.node.v1.Answer.journal:type_name -> rookery.node.v1.JournalPage
+	159, // 139: rookery.node.v1.Answer.quotes:type_name -> rookery.node.v1.QuoteVerdicts
+	160, // 140: rookery.node.v1.Answer.bans:type_name -> rookery.node.v1.BanList
+	161, // 141: rookery.node.v1.Answer.invites:type_name -> rookery.node.v1.InviteList
+	162, // 142: rookery.node.v1.Answer.preview:type_name -> rookery.node.v1.InvitePreview
+	163, // 143: rookery.node.v1.Answer.relation:type_name -> rookery.node.v1.Relation
+	164, // 144: rookery.node.v1.Answer.chats:type_name -> rookery.node.v1.ChatList
+	165, // 145: rookery.node.v1.Answer.exported:type_name -> rookery.node.v1.ExportedRows
+	166, // 146: rookery.node.v1.Answer.purge:type_name -> rookery.store.v1.Purge
+	167, // 147: rookery.node.v1.Answer.recipients:type_name -> rookery.node.v1.RecipientList
+	168, // 148: rookery.node.v1.Answer.sent_list:type_name -> rookery.node.v1.SentList
+	67,  // 149: rookery.node.v1.Answer.admissions:type_name -> rookery.node.v1.Admissions
+	169, // 150: rookery.node.v1.DeviceList.devices:type_name -> rookery.store.v1.DeviceRow
+	170, // 151: rookery.node.v1.ProfileView.profile:type_name -> rookery.store.v1.Profile
+	58,  // 152: rookery.node.v1.GroupRequest.create:type_name -> rookery.node.v1.CreateGroup
+	60,  // 153: rookery.node.v1.GroupRequest.get:type_name -> rookery.node.v1.GetGroup
+	61,  // 154: rookery.node.v1.GroupRequest.update:type_name -> rookery.node.v1.UpdateGroup
+	62,  // 155: rookery.node.v1.GroupRequest.delete:type_name -> rookery.node.v1.DeleteGroup
+	64,  // 156: rookery.node.v1.GroupRequest.list_members:type_name -> rookery.node.v1.ListMembers
+	65,  // 157: rookery.node.v1.GroupRequest.set_member:type_name -> rookery.node.v1.SetMember
+	68,  // 158: rookery.node.v1.GroupRequest.remove_member:type_name -> rookery.node.v1.RemoveMember
+	69,  // 159: rookery.node.v1.GroupRequest.create_invite:type_name -> rookery.node.v1.CreateInvite
+	70,  // 160: rookery.node.v1.GroupRequest.revoke_invite:type_name -> rookery.node.v1.RevokeInvite
+	71,  // 161: rookery.node.v1.GroupRequest.join:type_name -> rookery.node.v1.JoinGroup
+	72,  // 162: rookery.node.v1.GroupRequest.history:type_name -> rookery.node.v1.GroupHistory
+	73,  // 163: rookery.node.v1.GroupRequest.receipts:type_name -> rookery.node.v1.GetReceipts
+	125, // 164: rookery.node.v1.GroupRequest.find_message:type_name -> rookery.node.v1.FindMessage
+	126, // 165: rookery.node.v1.GroupRequest.remove_message:type_name -> rookery.node.v1.RemoveMessage
+	120, // 166: rookery.node.v1.GroupRequest.read_history:type_name -> rookery.node.v1.ReadHistory
+	123, // 167: rookery.node.v1.GroupRequest.read_latest:type_name -> rookery.node.v1.ReadLatest
+	121, // 168: rookery.node.v1.GroupRequest.clear_history:type_name -> rookery.node.v1.ClearHistory
+	171, // 169: rookery.node.v1.GroupRequest.list_bans:type_name -> rookery.node.v1.ListBans
+	172, // 170: rookery.node.v1.GroupRequest.lift_ban:type_name -> rookery.node.v1.LiftBan
+	173, // 171: rookery.node.v1.GroupRequest.list_invites:type_name -> rookery.node.v1.ListInvites
+	174, // 172: rookery.node.v1.GroupRequest.preview:type_name -> rookery.node.v1.PreviewInvite
+	120, // 173: rookery.node.v1.GroupRequest.read_own:type_name -> rookery.node.v1.ReadHistory
+	175, // 174: rookery.node.v1.GroupRequest.find_author:type_name -> rookery.node.v1.FindAuthor
+	66,  // 175: rookery.node.v1.GroupRequest.add_members:type_name -> rookery.node.v1.AddMembers
+	63,  // 176: rookery.node.v1.GroupRequest.close:type_name -> rookery.node.v1.CloseGroup
+	176, // 177: rookery.node.v1.CreateGroup.settings:type_name -> rookery.store.v1.GroupSettings
+	177, // 178: rookery.node.v1.CreateGroup.members:type_name -> rookery.store.v1.GroupMember
+	178, // 179: rookery.node.v1.UpdateGroup.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
+	178, // 180: rookery.node.v1.UpdateGroup.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
+	179, // 181: rookery.node.v1.SetMember.role:type_name -> rookery.store.v1.GroupMember.Role
+	177, // 182: rookery.node.v1.AddMembers.members:type_name -> rookery.store.v1.GroupMember
+	94,  // 183: rookery.node.v1.Admissions.refusals:type_name -> rookery.node.v1.Admissions.Refusal
+	176, // 184: rookery.node.v1.GroupView.settings:type_name -> rookery.store.v1.GroupSettings
+	179, // 185: rookery.node.v1.GroupView.role:type_name -> rookery.store.v1.GroupMember.Role
+	180, // 186: rookery.node.v1.GroupView.timers:type_name -> rookery.store.v1.GroupTimer
+	177, // 187: rookery.node.v1.GroupMembers.members:type_name -> rookery.store.v1.GroupMember
+	0,   // 188: rookery.node.v1.ReadChannel.origin:type_name -> rookery.node.v1.Origin
+	37,  // 189: rookery.node.v1.ChannelPage.fault:type_name -> rookery.node.v1.Fault
+	144, // 190: rookery.node.v1.ChannelPage.entries:type_name -> rookery.store.v1.Entry
+	144, // 191: rookery.node.v1.ChannelUpdate.entries:type_name -> rookery.store.v1.Entry
+	26,  // 192: rookery.node.v1.BlockList.blocks:type_name -> rookery.node.v1.SetBlock
+	88,  // 193: rookery.node.v1.UserDetails.summary:type_name -> rookery.node.v1.UserSummary
+	90,  // 194: rookery.node.v1.UserDetails.devices:type_name -> rookery.node.v1.DeviceDetails
+	170, // 195: rookery.node.v1.UserDetails.profile:type_name -> rookery.store.v1.Profile
+	169, // 196: rookery.node.v1.DeviceDetails.row:type_name -> rookery.store.v1.DeviceRow
+	88,  // 197: rookery.node.v1.UserList.users:type_name -> rookery.node.v1.UserSummary
+	37,  // 198: rookery.node.v1.Admissions.Refusal.fault:type_name -> rookery.node.v1.Fault
+	199, // [199:199] is the sub-list for method output_type
+	199, // [199:199] is the sub-list for method input_type
+	199, // [199:199] is the sub-list for extension type_name
+	199, // [199:199] is the sub-list for extension extendee
+	0,   // [0:199] is the sub-list for field type_name
 }
 
 func init() { file_rookery_node_v1_node_proto_init() }
@@ -9849,8 +9791,6 @@ func file_rookery_node_v1_node_proto_init() {
 		(*Ask_Dismiss)(nil),
 		(*Ask_GetRelation)(nil),
 		(*Ask_CountStranger)(nil),
-		(*Ask_NoteKeyLookup)(nil),
-		(*Ask_CorrectKeyLookups)(nil),
 		(*Ask_ReadHistory)(nil),
 		(*Ask_ClearHistory)(nil),
 		(*Ask_AwaitCopies)(nil),

@@ -28,7 +28,7 @@ type GetRelation struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// groups asks for the ids of the user's groups.
 	Groups bool `protobuf:"varint,1,opt,name=groups,proto3" json:"groups,omitempty"`
-	// keys asks for older_devices and encrypts.
+	// keys asks for older_devices.
 	Keys bool `protobuf:"varint,2,opt,name=keys,proto3" json:"keys,omitempty"`
 	// former_groups adds to groups those that the user has left.
 	FormerGroups bool `protobuf:"varint,3,opt,name=former_groups,json=formerGroups,proto3" json:"former_groups,omitempty"`
@@ -112,10 +112,6 @@ type Relation struct {
 	Groups  []string `protobuf:"bytes,8,rep,name=groups,proto3" json:"groups,omitempty"`
 	// older_devices are outdated, see Attached.
 	OlderDevices []uint32 `protobuf:"varint,9,rep,packed,name=older_devices,json=olderDevices,proto3" json:"older_devices,omitempty"`
-	// encrypts: a device has the SDKs' keys, with a certificate. Only a gateway of release 0.8 reads it.
-	Encrypts bool `protobuf:"varint,10,opt,name=encrypts,proto3" json:"encrypts,omitempty"`
-	// Only a node of release 0.8 sets and reads misled.
-	Misled []*MisledDevice `protobuf:"bytes,11,rep,name=misled,proto3" json:"misled,omitempty"`
 	// last_order is set if the asker is a group: its last entry that has reached the user.
 	LastOrder uint64 `protobuf:"varint,12,opt,name=last_order,json=lastOrder,proto3" json:"last_order,omitempty"`
 	// many_groups is set by a bot that is in too many groups to list them.
@@ -219,20 +215,6 @@ func (x *Relation) GetOlderDevices() []uint32 {
 	return nil
 }
 
-func (x *Relation) GetEncrypts() bool {
-	if x != nil {
-		return x.Encrypts
-	}
-	return false
-}
-
-func (x *Relation) GetMisled() []*MisledDevice {
-	if x != nil {
-		return x.Misled
-	}
-	return nil
-}
-
 func (x *Relation) GetLastOrder() uint64 {
 	if x != nil {
 		return x.LastOrder
@@ -316,165 +298,6 @@ func (x *FindAuthor) GetReceived() uint64 {
 	return 0
 }
 
-type MisledDevice struct {
-	state  protoimpl.MessageState `protogen:"open.v1"`
-	Device uint32                 `protobuf:"varint,1,opt,name=device,proto3" json:"device,omitempty"`
-	// age is how many milliseconds ago a user was last hidden from it.
-	Age           uint64 `protobuf:"varint,2,opt,name=age,proto3" json:"age,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *MisledDevice) Reset() {
-	*x = MisledDevice{}
-	mi := &file_rookery_node_v1_rules_proto_msgTypes[3]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *MisledDevice) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*MisledDevice) ProtoMessage() {}
-
-func (x *MisledDevice) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_rules_proto_msgTypes[3]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use MisledDevice.ProtoReflect.Descriptor instead.
-func (*MisledDevice) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_rules_proto_rawDescGZIP(), []int{3}
-}
-
-func (x *MisledDevice) GetDevice() uint32 {
-	if x != nil {
-		return x.Device
-	}
-	return 0
-}
-
-func (x *MisledDevice) GetAge() uint64 {
-	if x != nil {
-		return x.Age
-	}
-	return 0
-}
-
-// Only a gateway of release 0.8 sends NoteKeyLookup. Answered by an empty Relation.
-type NoteKeyLookup struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Shown         []string               `protobuf:"bytes,1,rep,name=shown,proto3" json:"shown,omitempty"`
-	Hidden        []string               `protobuf:"bytes,2,rep,name=hidden,proto3" json:"hidden,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *NoteKeyLookup) Reset() {
-	*x = NoteKeyLookup{}
-	mi := &file_rookery_node_v1_rules_proto_msgTypes[4]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *NoteKeyLookup) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*NoteKeyLookup) ProtoMessage() {}
-
-func (x *NoteKeyLookup) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_rules_proto_msgTypes[4]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use NoteKeyLookup.ProtoReflect.Descriptor instead.
-func (*NoteKeyLookup) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_rules_proto_rawDescGZIP(), []int{4}
-}
-
-func (x *NoteKeyLookup) GetShown() []string {
-	if x != nil {
-		return x.Shown
-	}
-	return nil
-}
-
-func (x *NoteKeyLookup) GetHidden() []string {
-	if x != nil {
-		return x.Hidden
-	}
-	return nil
-}
-
-// Only a gateway of release 0.8 sends CorrectKeyLookups. Answered by an empty Relation.
-type CorrectKeyLookups struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Group         string                 `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
-	Members       []string               `protobuf:"bytes,2,rep,name=members,proto3" json:"members,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *CorrectKeyLookups) Reset() {
-	*x = CorrectKeyLookups{}
-	mi := &file_rookery_node_v1_rules_proto_msgTypes[5]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *CorrectKeyLookups) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*CorrectKeyLookups) ProtoMessage() {}
-
-func (x *CorrectKeyLookups) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_rules_proto_msgTypes[5]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use CorrectKeyLookups.ProtoReflect.Descriptor instead.
-func (*CorrectKeyLookups) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_rules_proto_rawDescGZIP(), []int{5}
-}
-
-func (x *CorrectKeyLookups) GetGroup() string {
-	if x != nil {
-		return x.Group
-	}
-	return ""
-}
-
-func (x *CorrectKeyLookups) GetMembers() []string {
-	if x != nil {
-		return x.Members
-	}
-	return nil
-}
-
 // CountStranger counts a peer towards the user's daily limit, once. Answered by Done.
 type CountStranger struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
@@ -493,7 +316,7 @@ type CountStranger struct {
 
 func (x *CountStranger) Reset() {
 	*x = CountStranger{}
-	mi := &file_rookery_node_v1_rules_proto_msgTypes[6]
+	mi := &file_rookery_node_v1_rules_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -505,7 +328,7 @@ func (x *CountStranger) String() string {
 func (*CountStranger) ProtoMessage() {}
 
 func (x *CountStranger) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_rules_proto_msgTypes[6]
+	mi := &file_rookery_node_v1_rules_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -518,7 +341,7 @@ func (x *CountStranger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountStranger.ProtoReflect.Descriptor instead.
 func (*CountStranger) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_rules_proto_rawDescGZIP(), []int{6}
+	return file_rookery_node_v1_rules_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *CountStranger) GetPeer() string {
@@ -572,7 +395,7 @@ const file_rookery_node_v1_rules_proto_rawDesc = "" +
 	"\x06groups\x18\x01 \x01(\bR\x06groups\x12\x12\n" +
 	"\x04keys\x18\x02 \x01(\bR\x04keys\x12#\n" +
 	"\rformer_groups\x18\x03 \x01(\bR\fformerGroups\x12!\n" +
-	"\fformer_after\x18\x04 \x01(\tR\vformerAfter\"\xce\x03\n" +
+	"\fformer_after\x18\x04 \x01(\tR\vformerAfter\"\x87\x03\n" +
 	"\bRelation\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12\x1e\n" +
 	"\n" +
@@ -585,32 +408,21 @@ const file_rookery_node_v1_rules_proto_rawDesc = "" +
 	"\x11listed_by_backend\x18\x06 \x01(\bR\x0flistedByBackend\x12\x18\n" +
 	"\acounted\x18\a \x01(\bR\acounted\x12\x16\n" +
 	"\x06groups\x18\b \x03(\tR\x06groups\x12#\n" +
-	"\rolder_devices\x18\t \x03(\rR\folderDevices\x12\x1a\n" +
-	"\bencrypts\x18\n" +
-	" \x01(\bR\bencrypts\x125\n" +
-	"\x06misled\x18\v \x03(\v2\x1d.rookery.node.v1.MisledDeviceR\x06misled\x12\x1d\n" +
+	"\rolder_devices\x18\t \x03(\rR\folderDevices\x12\x1d\n" +
 	"\n" +
 	"last_order\x18\f \x01(\x04R\tlastOrder\x12\x1f\n" +
 	"\vmany_groups\x18\r \x01(\bR\n" +
 	"manyGroups\x12 \n" +
 	"\fformer_up_to\x18\x0e \x01(\tR\n" +
-	"formerUpTo\"\\\n" +
+	"formerUpToJ\x04\b\n" +
+	"\x10\vJ\x04\b\v\x10\f\"\\\n" +
 	"\n" +
 	"FindAuthor\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x02 \x01(\rR\n" +
 	"generation\x12\x1a\n" +
-	"\breceived\x18\x03 \x01(\x04R\breceived\"8\n" +
-	"\fMisledDevice\x12\x16\n" +
-	"\x06device\x18\x01 \x01(\rR\x06device\x12\x10\n" +
-	"\x03age\x18\x02 \x01(\x04R\x03age\"=\n" +
-	"\rNoteKeyLookup\x12\x14\n" +
-	"\x05shown\x18\x01 \x03(\tR\x05shown\x12\x16\n" +
-	"\x06hidden\x18\x02 \x03(\tR\x06hidden\"C\n" +
-	"\x11CorrectKeyLookups\x12\x14\n" +
-	"\x05group\x18\x01 \x01(\tR\x05group\x12\x18\n" +
-	"\amembers\x18\x02 \x03(\tR\amembers\"\xa9\x01\n" +
+	"\breceived\x18\x03 \x01(\x04R\breceived\"\xa9\x01\n" +
 	"\rCountStranger\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12\x1e\n" +
 	"\n" +
@@ -634,23 +446,19 @@ func file_rookery_node_v1_rules_proto_rawDescGZIP() []byte {
 	return file_rookery_node_v1_rules_proto_rawDescData
 }
 
-var file_rookery_node_v1_rules_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
+var file_rookery_node_v1_rules_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
 var file_rookery_node_v1_rules_proto_goTypes = []any{
-	(*GetRelation)(nil),       // 0: rookery.node.v1.GetRelation
-	(*Relation)(nil),          // 1: rookery.node.v1.Relation
-	(*FindAuthor)(nil),        // 2: rookery.node.v1.FindAuthor
-	(*MisledDevice)(nil),      // 3: rookery.node.v1.MisledDevice
-	(*NoteKeyLookup)(nil),     // 4: rookery.node.v1.NoteKeyLookup
-	(*CorrectKeyLookups)(nil), // 5: rookery.node.v1.CorrectKeyLookups
-	(*CountStranger)(nil),     // 6: rookery.node.v1.CountStranger
+	(*GetRelation)(nil),   // 0: rookery.node.v1.GetRelation
+	(*Relation)(nil),      // 1: rookery.node.v1.Relation
+	(*FindAuthor)(nil),    // 2: rookery.node.v1.FindAuthor
+	(*CountStranger)(nil), // 3: rookery.node.v1.CountStranger
 }
 var file_rookery_node_v1_rules_proto_depIdxs = []int32{
-	3, // 0: rookery.node.v1.Relation.misled:type_name -> rookery.node.v1.MisledDevice
-	1, // [1:1] is the sub-list for method output_type
-	1, // [1:1] is the sub-list for method input_type
-	1, // [1:1] is the sub-list for extension type_name
-	1, // [1:1] is the sub-list for extension extendee
-	0, // [0:1] is the sub-list for field type_name
+	0, // [0:0] is the sub-list for method output_type
+	0, // [0:0] is the sub-list for method input_type
+	0, // [0:0] is the sub-list for extension type_name
+	0, // [0:0] is the sub-list for extension extendee
+	0, // [0:0] is the sub-list for field type_name
 }
 
 func init() { file_rookery_node_v1_rules_proto_init() }
@@ -664,7 +472,7 @@ func file_rookery_node_v1_rules_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_node_v1_rules_proto_rawDesc), len(file_rookery_node_v1_rules_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   7,
+			NumMessages:   4,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

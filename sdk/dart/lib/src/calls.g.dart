@@ -155,10 +155,9 @@ abstract class RookeryCalls {
   /// * [data]: The file's bytes, in place of a path. At most 32 MiB.
   /// * [kind]: By default, the file's content decides. A document is sent as it is.
   /// * [thumbnail]: A JPEG file of at most 16 KiB.
-  /// * [refuseLocation]: Is ignored. A photo or recording whose metadata cannot be removed is always refused, unless its kind is document.
   /// * [plain]: Does not encrypt, as profile pictures and group icons need.
-  Future<MediaContent> upload({String? path, Uint8List? data, Kind? kind, String? name, String? contentType, String? caption, int? width, int? height, Duration? duration, Uint8List? thumbnail, bool refuseLocation = false, bool plain = false, Duration? timeout, Cancellation? cancellation, TransferProgress? onProgress}) =>
-      _session.call('upload', {'path': path, 'data': data, 'kind': kind, 'name': name, 'contentType': contentType, 'caption': caption, 'width': width, 'height': height, if (duration case final duration?) 'duration': duration.inMilliseconds, 'thumbnail': thumbnail, 'refuseLocation': refuseLocation, 'plain': plain}, (json) => MediaContent.fromJson(json), timeout: timeout, cancellation: cancellation, onProgress: onProgress);
+  Future<MediaContent> upload({String? path, Uint8List? data, Kind? kind, String? name, String? contentType, String? caption, int? width, int? height, Duration? duration, Uint8List? thumbnail, bool plain = false, Duration? timeout, Cancellation? cancellation, TransferProgress? onProgress}) =>
+      _session.call('upload', {'path': path, 'data': data, 'kind': kind, 'name': name, 'contentType': contentType, 'caption': caption, 'width': width, 'height': height, if (duration case final duration?) 'duration': duration.inMilliseconds, 'thumbnail': thumbnail, 'plain': plain}, (json) => MediaContent.fromJson(json), timeout: timeout, cancellation: cancellation, onProgress: onProgress);
 
   /// Downloads a file into a directory and returns its path.
   Future<String> saveMedia(Media media, String directory, {Duration? timeout, Cancellation? cancellation, TransferProgress? onProgress}) =>

@@ -279,7 +279,7 @@ enum VaultChange {
 
 /// Where and as whom to connect.
 final class RookeryConfig extends Value {
-  const RookeryConfig(this.url, {this.user = '', this.password = '', this.store = '', this.encrypt = false, this.deviceName = '', this.clientName = '', this.backlog = false, this.replaceOldest = false, this.invite = '', this.caFile = '', this.heartbeat, this.queueLimit = 0, this.ackDelay, this.backoff, this.maxBackoff, this.allowPlaintext = false});
+  const RookeryConfig(this.url, {this.user = '', this.password = '', this.store = '', this.encrypt = false, this.deviceName = '', this.clientName = '', this.replaceOldest = false, this.invite = '', this.caFile = '', this.heartbeat, this.queueLimit = 0, this.ackDelay, this.backoff, this.maxBackoff, this.allowPlaintext = false});
 
   factory RookeryConfig.fromJson(Object? json) => RookeryConfig(
     asString(asObject(json)['url']),
@@ -289,7 +289,6 @@ final class RookeryConfig extends Value {
     encrypt: optional(asObject(json)['encrypt'], asBool) ?? false,
     deviceName: optional(asObject(json)['deviceName'], asString) ?? '',
     clientName: optional(asObject(json)['clientName'], asString) ?? '',
-    backlog: optional(asObject(json)['backlog'], asBool) ?? false,
     replaceOldest: optional(asObject(json)['replaceOldest'], asBool) ?? false,
     invite: optional(asObject(json)['invite'], asString) ?? '',
     caFile: optional(asObject(json)['caFile'], asString) ?? '',
@@ -313,8 +312,6 @@ final class RookeryConfig extends Value {
   final String deviceName;
   /// The program's name and version, in at most 64 bytes.
   final String clientName;
-  /// Is ignored.
-  final bool backlog;
   /// At the limit of devices, unlinks the one that was seen least recently.
   final bool replaceOldest;
   /// The invitation that registering may need.
@@ -339,7 +336,6 @@ final class RookeryConfig extends Value {
     'encrypt': encrypt,
     'deviceName': deviceName,
     'clientName': clientName,
-    'backlog': backlog,
     'replaceOldest': replaceOldest,
     'invite': invite,
     'caFile': caFile,

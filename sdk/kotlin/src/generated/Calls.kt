@@ -204,12 +204,11 @@ public sealed class Calls {
      * @param data The file's bytes, in place of a path. At most 32 MiB.
      * @param kind By default, the file's content decides. A document is sent as it is.
      * @param thumbnail A JPEG file of at most 16 KiB.
-     * @param refuseLocation Is ignored. A photo or recording whose metadata cannot be removed is always refused, unless its kind is document.
      * @param plain Does not encrypt, as profile pictures and group icons need.
      * @param onProgress Gets the bytes so far, in the caller's coroutine.
      */
-    public suspend fun upload(path: String? = null, data: ByteArray? = null, kind: Kind? = null, name: String? = null, contentType: String? = null, caption: String? = null, width: Long? = null, height: Long? = null, duration: Duration? = null, thumbnail: ByteArray? = null, refuseLocation: Boolean = false, plain: Boolean = false, onProgress: ProgressListener? = null): MediaContent =
-        session.call("upload", Fields().with("path", path).with("data", data).with("kind", kind).with("name", name).with("contentType", contentType).with("caption", caption).with("width", width).with("height", height).with("duration", duration).with("thumbnail", thumbnail).unlessEmpty("refuseLocation", refuseLocation).unlessEmpty("plain", plain), onProgress) { v -> asMediaContent(v) }
+    public suspend fun upload(path: String? = null, data: ByteArray? = null, kind: Kind? = null, name: String? = null, contentType: String? = null, caption: String? = null, width: Long? = null, height: Long? = null, duration: Duration? = null, thumbnail: ByteArray? = null, plain: Boolean = false, onProgress: ProgressListener? = null): MediaContent =
+        session.call("upload", Fields().with("path", path).with("data", data).with("kind", kind).with("name", name).with("contentType", contentType).with("caption", caption).with("width", width).with("height", height).with("duration", duration).with("thumbnail", thumbnail).unlessEmpty("plain", plain), onProgress) { v -> asMediaContent(v) }
 
     /**
      * Downloads a file into a directory and returns its path.

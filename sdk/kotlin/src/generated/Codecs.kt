@@ -34,7 +34,6 @@ internal fun asConfig(v: Any?): Config {
         asBool(o["encrypt"]),
         asString(o["deviceName"]),
         asString(o["clientName"]),
-        asBool(o["backlog"]),
         asBool(o["replaceOldest"]),
         asString(o["invite"]),
         asString(o["caFile"]),
@@ -796,7 +795,7 @@ internal fun encode(v: Any): Any = when (v) {
     is TrustChange -> v.wire
     is ReaderSource -> v.wire
     is VaultChange -> v.wire
-    is Config -> Fields().with("url", v.url).unlessEmpty("user", v.user).unlessEmpty("password", v.password).unlessEmpty("store", v.store).unlessEmpty("encrypt", v.encrypt).unlessEmpty("deviceName", v.deviceName).unlessEmpty("clientName", v.clientName).unlessEmpty("backlog", v.backlog).unlessEmpty("replaceOldest", v.replaceOldest).unlessEmpty("invite", v.invite).unlessEmpty("caFile", v.caFile).with("heartbeat", v.heartbeat).unlessEmpty("queueLimit", v.queueLimit).with("ackDelay", v.ackDelay).with("backoff", v.backoff).with("maxBackoff", v.maxBackoff).unlessEmpty("allowPlaintext", v.allowPlaintext)
+    is Config -> Fields().with("url", v.url).unlessEmpty("user", v.user).unlessEmpty("password", v.password).unlessEmpty("store", v.store).unlessEmpty("encrypt", v.encrypt).unlessEmpty("deviceName", v.deviceName).unlessEmpty("clientName", v.clientName).unlessEmpty("replaceOldest", v.replaceOldest).unlessEmpty("invite", v.invite).unlessEmpty("caFile", v.caFile).with("heartbeat", v.heartbeat).unlessEmpty("queueLimit", v.queueLimit).with("ackDelay", v.ackDelay).with("backoff", v.backoff).with("maxBackoff", v.maxBackoff).unlessEmpty("allowPlaintext", v.allowPlaintext)
     is Failure -> Fields().with("code", v.code).with("message", v.message).unlessEmpty("reason", v.reason).unlessEmpty("retryable", v.retryable).with("retryAfter", v.retryAfter).with("queuedId", v.queuedId).unlessEmpty("missing", v.missing).unlessEmpty("extra", v.extra)
     is Device -> Fields().with("user", v.user).with("device", v.device)
     is DeviceInfo -> Fields().with("device", v.device).with("name", v.name).with("current", v.current).with("linkedAt", v.linkedAt)

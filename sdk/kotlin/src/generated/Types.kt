@@ -144,8 +144,6 @@ public data class Config(
     val deviceName: String = "",
     /** The program's name and version, in at most 64 bytes. */
     val clientName: String = "",
-    /** Is ignored. */
-    val backlog: Boolean = false,
     /** At the limit of devices, unlinks the one that was seen least recently. */
     val replaceOldest: Boolean = false,
     /** The invitation that registering may need. */
@@ -161,7 +159,7 @@ public data class Config(
     /** Lets a client without encryption write into conversations that others encrypt. The server can read those messages. */
     val allowPlaintext: Boolean = false,
 ) {
-    override fun toString(): String = "Config(url=$url, user=$user, store=$store, encrypt=$encrypt, deviceName=$deviceName, clientName=$clientName, backlog=$backlog, replaceOldest=$replaceOldest, caFile=$caFile, heartbeat=$heartbeat, queueLimit=$queueLimit, ackDelay=$ackDelay, backoff=$backoff, maxBackoff=$maxBackoff, allowPlaintext=$allowPlaintext)"
+    override fun toString(): String = "Config(url=$url, user=$user, store=$store, encrypt=$encrypt, deviceName=$deviceName, clientName=$clientName, replaceOldest=$replaceOldest, caFile=$caFile, heartbeat=$heartbeat, queueLimit=$queueLimit, ackDelay=$ackDelay, backoff=$backoff, maxBackoff=$maxBackoff, allowPlaintext=$allowPlaintext)"
 }
 
 /** An error. */

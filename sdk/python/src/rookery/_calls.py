@@ -33,7 +33,6 @@ class Calls(ABC):
         credentials: v.TokenSource | None = None,
         device_name: str = "",
         client_name: str = "",
-        backlog: bool = False,
         replace_oldest: bool = False,
         invite: str = "",
         ca_file: PathLike[str] | str = "",
@@ -55,7 +54,6 @@ class Calls(ABC):
             issuer_token: The application supplies an identity provider's token in place of the password.
             credentials: The application supplies its backend's answer to linking a device, as JSON text, if the store has no device.
             client_name: The program's name and version, in at most 64 bytes.
-            backlog: Is ignored.
             replace_oldest: At the limit of devices, unlinks the one that was seen least recently.
             invite: The invitation that registering may need.
             ca_file: A PEM file of the certificate authorities to trust in place of the system's.
@@ -73,7 +71,6 @@ class Calls(ABC):
             "credentials": credentials or None,
             "deviceName": device_name or None,
             "clientName": client_name or None,
-            "backlog": backlog or None,
             "replaceOldest": replace_oldest or None,
             "invite": invite or None,
             "caFile": ca_file or None,
@@ -387,7 +384,6 @@ class Calls(ABC):
         height: int | None = None,
         duration: float | timedelta | None = None,
         thumbnail: IO[bytes] | bytes | None = None,
-        refuse_location: bool = False,
         plain: bool = False,
         timeout: v.Timeout = None,
         progress: v.Progress | None = None,
@@ -398,7 +394,6 @@ class Calls(ABC):
             data: The file's bytes, in place of a path. At most 32 MiB.
             kind: By default, the file's content decides. A document is sent as it is.
             thumbnail: A JPEG file of at most 16 KiB.
-            refuse_location: Is ignored. A photo or recording whose metadata cannot be removed is always refused, unless its kind is document.
             plain: Does not encrypt, as profile pictures and group icons need.
         """
         answer = self._call("upload", {
@@ -412,7 +407,6 @@ class Calls(ABC):
             "height": height,
             "duration": v.encode_duration("duration", duration),
             "thumbnail": v.encode_bytes("thumbnail", thumbnail),
-            "refuseLocation": refuse_location or None,
             "plain": plain or None,
         }, timeout, progress)
         return c.decode_media_content(answer["result"])
@@ -1129,7 +1123,6 @@ class AsyncCalls(ABC):
         credentials: v.AsyncTokenSource | None = None,
         device_name: str = "",
         client_name: str = "",
-        backlog: bool = False,
         replace_oldest: bool = False,
         invite: str = "",
         ca_file: PathLike[str] | str = "",
@@ -1151,7 +1144,6 @@ class AsyncCalls(ABC):
             issuer_token: The application supplies an identity provider's token in place of the password.
             credentials: The application supplies its backend's answer to linking a device, as JSON text, if the store has no device.
             client_name: The program's name and version, in at most 64 bytes.
-            backlog: Is ignored.
             replace_oldest: At the limit of devices, unlinks the one that was seen least recently.
             invite: The invitation that registering may need.
             ca_file: A PEM file of the certificate authorities to trust in place of the system's.
@@ -1169,7 +1161,6 @@ class AsyncCalls(ABC):
             "credentials": credentials or None,
             "deviceName": device_name or None,
             "clientName": client_name or None,
-            "backlog": backlog or None,
             "replaceOldest": replace_oldest or None,
             "invite": invite or None,
             "caFile": ca_file or None,
@@ -1483,7 +1474,6 @@ class AsyncCalls(ABC):
         height: int | None = None,
         duration: float | timedelta | None = None,
         thumbnail: IO[bytes] | bytes | None = None,
-        refuse_location: bool = False,
         plain: bool = False,
         timeout: v.Timeout = None,
         progress: v.Progress | None = None,
@@ -1494,7 +1484,6 @@ class AsyncCalls(ABC):
             data: The file's bytes, in place of a path. At most 32 MiB.
             kind: By default, the file's content decides. A document is sent as it is.
             thumbnail: A JPEG file of at most 16 KiB.
-            refuse_location: Is ignored. A photo or recording whose metadata cannot be removed is always refused, unless its kind is document.
             plain: Does not encrypt, as profile pictures and group icons need.
         """
         answer = await self._call("upload", {
@@ -1508,7 +1497,6 @@ class AsyncCalls(ABC):
             "height": height,
             "duration": v.encode_duration("duration", duration),
             "thumbnail": v.encode_bytes("thumbnail", thumbnail),
-            "refuseLocation": refuse_location or None,
             "plain": plain or None,
         }, timeout, progress)
         return c.decode_media_content(answer["result"])

@@ -145,7 +145,7 @@ export class ServerCalls extends Transport {
       path: "/users/{id:id}/devices",
       params,
       ids: { id },
-      body: ["deviceName", "backlog", "encryptedBacklog", "replaceOldest"],
+      body: ["deviceName", "replaceOldest"],
     }, options);
   }
 

@@ -597,10 +597,6 @@ export interface RemoveMessageParams {
 
 export interface LinkDeviceParams {
   deviceName?: string;
-  /** Is ignored. */
-  backlog?: boolean;
-  /** Is ignored. */
-  encryptedBacklog?: boolean;
   replaceOldest?: boolean;
 }
 

@@ -221,20 +221,13 @@ class ServerClient(BlockingTransport):
         id: str | UUID,
         *,
         device_name: str | None = None,
-        backlog: bool | None = None,
-        encrypted_backlog: bool | None = None,
         replace_oldest: bool | None = None,
     ) -> m.Token:
-        """Link a device without a password. The fields are those of `login`.
-
-        Args:
-            backlog: Is ignored.
-            encrypted_backlog: Is ignored.
-        """
+        """Link a device without a password. The fields are those of `login`."""
         return self._call(m.Token, Request(
             "POST", "/users/{id:id}/devices",
             path={"id": id},
-            body={"deviceName": device_name, "backlog": backlog, "encryptedBacklog": encrypted_backlog, "replaceOldest": replace_oldest},
+            body={"deviceName": device_name, "replaceOldest": replace_oldest},
         ))
 
     def unlink_device(
@@ -969,20 +962,13 @@ class AsyncServerClient(AsyncTransport):
         id: str | UUID,
         *,
         device_name: str | None = None,
-        backlog: bool | None = None,
-        encrypted_backlog: bool | None = None,
         replace_oldest: bool | None = None,
     ) -> m.Token:
-        """Link a device without a password. The fields are those of `login`.
-
-        Args:
-            backlog: Is ignored.
-            encrypted_backlog: Is ignored.
-        """
+        """Link a device without a password. The fields are those of `login`."""
         return await self._call(m.Token, Request(
             "POST", "/users/{id:id}/devices",
             path={"id": id},
-            body={"deviceName": device_name, "backlog": backlog, "encryptedBacklog": encrypted_backlog, "replaceOldest": replace_oldest},
+            body={"deviceName": device_name, "replaceOldest": replace_oldest},
         ))
 
     async def unlink_device(

@@ -59,8 +59,6 @@ def _with_text_ids(values: dict[str, Any] | None) -> dict[str, Any]:
 def _check_id(name: str, value: object) -> None:
     if not isinstance(value, str):
         raise invalid(f"{name}: must be a str, not {type(value).__name__}")
-    # A server of release 0.8 would remove the prefix "user:" in a path, and read a space as a plus
-    # in a query. Either would name somebody else.
     if not re.fullmatch(r"[A-Za-z0-9+_.@-]{1,64}", value):
         raise invalid(f"{name}: must be 1 to 64 of the characters A-Z a-z 0-9 + - _ . @")
 
