@@ -2,10 +2,12 @@
 package mounts
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 )
@@ -26,41 +28,58 @@ func Check(path string) error {
 	if err != nil {
 		return err
 	}
-	return check(resolve(path), "/etc/fstab", "/proc/self/mounts")
+	return check(path, "/etc/fstab", "/proc/self/mounts")
 }
 
-func check(path, fstab, mounted string) error {
-	wanted, _ := mountPoint(fstab, path)
-	if wanted == "" {
-		return nil
-	}
-	if actual, known := mountPoint(mounted, path); known && len(actual) < len(wanted) {
-		return fmt.Errorf("%s belongs on the disk that /etc/fstab has for %s, which is not mounted; mount it, or remove that line", path, wanted)
+func check(path, fstab, mountTable string) error {
+	mounted := readTable(mountTable)
+	for i, point := range readTable(fstab) {
+		// Not every system lists its mounts. Resolving the mount point of a dead network disk would hang.
+		if point == "" || mounted == nil || slices.Contains(mounted, point) {
+			continue
+		}
+		point = resolve(point, maxLinks)
+		// A link that lies in the mount point can lead the resolved path out of it.
+		for _, p := range []string{resolve(path, maxLinks), path} {
+			isCovered := slices.ContainsFunc(mounted, func(m string) bool { return contains(point, m) && contains(m, p) })
+			if point != "/" && contains(point, p) && !isCovered {
+				return fmt.Errorf("%s belongs on the disk that line %d of /etc/fstab has for %s, which is not mounted; "+
+					"mount it, or remove that line if the disk is no longer used", path, i+1, point)
+			}
+		}
 	}
 	return nil
 }
 
-// mountPoint returns the longest mount point of a table that contains the path, or "" for the root.
-func mountPoint(table, path string) (longest string, known bool) {
-	text, err := os.ReadFile(table)
+// readTable returns the mount point of each line of a table, or "" for a line without one.
+func readTable(file string) (points []string) {
+	text, _ := os.ReadFile(file) // many containers have no /etc/fstab
 	for line := range strings.Lines(string(text)) {
-		if fields := strings.Fields(line); len(fields) > 2 && !strings.HasPrefix(fields[0], "#") {
-			point := strings.TrimRight(strings.ReplaceAll(fields[1], `\040`, " "), "/")
-			if len(point) > len(longest) && strings.HasPrefix(path+"/", point+"/") {
-				longest = point
-			}
+		point := ""
+		if f := strings.Fields(line); len(f) > 2 && f[0][0] != '#' && f[1][0] == '/' && f[2] != "swap" {
+			point = filepath.Clean(strings.ReplaceAll(f[1], `\040`, " "))
 		}
+		points = append(points, point)
 	}
-	return longest, err == nil
+	return points
 }
 
-// resolve follows the links in the part of a path that exists.
-func resolve(path string) string {
-	if target, err := filepath.EvalSymlinks(path); err == nil {
-		return target
+func contains(dir, path string) bool { return strings.HasPrefix(path+"/", dir+"/") }
+
+const maxLinks = 8 // ends a loop of links
+
+// resolve follows the links in a path, even those whose target does not exist.
+func resolve(path string, links int) string {
+	if target, err := filepath.EvalSymlinks(path); err == nil || path == filepath.Dir(path) {
+		return cmp.Or(target, path)
 	}
-	if parent := filepath.Dir(path); parent != path {
-		return filepath.Join(resolve(parent), filepath.Base(path))
+	parent := resolve(filepath.Dir(path), links)
+	target, err := os.Readlink(path)
+	if err != nil || links == 0 {
+		return filepath.Join(parent, filepath.Base(path))
 	}
-	return path
+	if !filepath.IsAbs(target) {
+		target = filepath.Join(parent, target)
+	}
+	return resolve(target, links-1)
 }

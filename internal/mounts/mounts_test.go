@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -24,5 +25,51 @@ func TestCheckComparesTheTables(t *testing.T) {
 	}
 	if err := check("/srv/media", fstab, mounted+".absent"); err != nil {
 		t.Errorf("a system that cannot tell: %v", err)
+	}
+}
+
+// Either the table or the node may name a directory through a link. A line that is no disk stops nothing.
+func TestCheckFollowsLinks(t *testing.T) {
+	root, err := filepath.EvalSymlinks(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Chdir(root)
+	err = errors.Join(os.Mkdir("disk", 0o700), os.Mkdir("other", 0o700), os.Symlink("disk", "link"), os.Symlink("absent", "dangling"),
+		os.Symlink(root+"/other", "disk/out"), os.Symlink("loop", "loop"), os.Symlink("/", "top"))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for _, c := range []struct {
+		line, mounted, path string
+		isRefused           bool
+	}{
+		{"@/link ext4 noauto", "", "disk/data", true},
+		{"@/link ext4 nofail", "", "link/data", true},
+		{"@//disk/ none bind", "", "link", true},
+		{"@/dangling ext4 rw", "", "absent", true},
+		{"@/absent ext4 rw", "", "dangling/data", true},
+		{"@/disk ext4 rw", "", "disk/out", true},
+		{"@/link ext4 rw", "@/disk ext4 rw", "link/data", false},
+		{"@/link ext4 rw", "@/disk ext4 rw", "link/out", false},
+		{"@/disk nfs x-systemd.automount", "@/disk autofs rw", "disk/data", false},
+		{"@/disk ext4 rw", "@/disk/volume ext4 rw", "link/volume/data", false},
+		{"@/disk ext4 rw", "", "other", false},
+		{"@/disk swap sw", "", "disk", false},
+		{"disk ext4 rw", "", "disk", false},
+		{"@/loop ext4 rw", "", "disk", false},
+		{"@/top ext4 rw", "", "disk", false},
+	} {
+		write := func(name, text string) error {
+			return os.WriteFile(name, []byte(strings.ReplaceAll(text, "@", root)), 0o600)
+		}
+		if err := errors.Join(write("fstab", "# disks\n\n/dev/b "+c.line), write("mounts", "/dev/a / ext4 rw\n/dev/b "+c.mounted)); err != nil {
+			t.Fatal(err)
+		}
+		err := check(filepath.Join(root, c.path), "fstab", "mounts")
+		if (err != nil) != c.isRefused || c.isRefused && !strings.Contains(err.Error(), "line 3 of /etc/fstab") {
+			t.Errorf("%+v: %v", c, err)
+		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/rookery-im/rookery/cluster/certs"
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/enroll"
+	"github.com/rookery-im/rookery/internal/mounts"
 	"github.com/rookery-im/rookery/internal/plaintext"
 	"github.com/rookery-im/rookery/persistence/datadir"
 	"github.com/rookery-im/rookery/persistence/store"
@@ -77,7 +78,7 @@ func (c Config) checkStart(running *Live) error {
 	s.self, _ = s.view.Node(at.Node)
 	settings := &Live{own: &c, self: control.Member{Node: at.Node, Roles: c.Place.Roles, Limits: c.OwnLimits(), Stated: c.Statements()}}
 	s.inForce = settings.configuration(s.view, s.view.Settings())
-	return errors.Join(s.checkMembership(), s.checkDisk(dir.Stores), s.tryAddresses(), s.tryServices())
+	return errors.Join(mounts.Check(c.Data), s.checkMembership(), s.checkDisk(dir.Stores), s.tryAddresses(), s.tryServices())
 }
 
 // last returns the running node's configuration. If no node runs, last returns

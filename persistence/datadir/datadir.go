@@ -222,11 +222,8 @@ func (d *Dir) Close() error {
 	return nil
 }
 
-// checkDisk refuses to begin a directory in the place of one whose disk is not mounted.
+// checkDisk refuses a directory whose disk is not mounted, whatever lies in its place.
 func checkDisk(path string) error {
-	if !isEmpty(path) {
-		return nil
-	}
 	if err := mounts.Check(path); err != nil {
 		return fmt.Errorf("%w: %w", ErrMissing, err)
 	}

@@ -34,8 +34,7 @@ func (d *Dir) MediaHasDisk() bool {
 }
 
 func (d *Dir) markMedia() error {
-	// A directory that the node has already used counts, whatever /etc/fstab says.
-	if err := mounts.Check(d.Media()); err != nil && isEmpty(d.Media()) && mounts.Check(d.path) == nil {
+	if err := mounts.Check(d.Media()); err != nil {
 		return err
 	}
 	if !mounts.Elsewhere(d.Media()) {
@@ -50,14 +49,4 @@ func (d *Dir) markMedia() error {
 		_ = replace(d.path, mediaDiskName, nil)
 	}
 	return nil
-}
-
-func isEmpty(dir string) bool {
-	f, err := os.Open(dir)
-	if err != nil {
-		return true
-	}
-	defer f.Close()
-	names, _ := f.Readdirnames(1)
-	return len(names) == 0
 }

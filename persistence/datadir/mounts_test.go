@@ -32,7 +32,8 @@ func TestMediaNeedsItsMarkerOnceItHasADisk(t *testing.T) {
 	done(t, err)
 	defer d.Close()
 	done(t, os.Mkdir(d.Media(), private))
-	if done(t, d.CheckMedia()); !isEmpty(d.Media()) || d.MediaHasDisk() {
+	done(t, d.CheckMedia())
+	if files, _ := os.ReadDir(d.Media()); len(files) > 0 || d.MediaHasDisk() {
 		t.Error("a plain folder was marked")
 	}
 
