@@ -36,13 +36,13 @@ func (t withLocalToken) RoundTrip(r *http.Request) (*http.Response, error) {
 	return t.send(r, newer)
 }
 
-// read looks in the directory that `rookery serve` would use without flags.
+// read looks in the directory that `rookery serve` would use without flags, and then in that of the package.
 func (t withLocalToken) read() string {
 	data, err := plaintext.Path(cmp.Or(plaintext.Unquote(os.Getenv("ROOKERY_DATA")), settings.DefaultData))
 	if err != nil {
 		return ""
 	}
-	return adminkey.LocalToken(data, t.admin)
+	return cmp.Or(adminkey.LocalToken(data, t.admin), adminkey.LocalToken("/var/lib/rookery/data", t.admin))
 }
 
 // send leaves r as it is, so that r can be sent again.

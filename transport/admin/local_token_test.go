@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"net/netip"
 	"os"
+	"os/user"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -78,7 +79,7 @@ func TestEachStartMakesAPrivateToken(t *testing.T) {
 	}
 
 	guardWith(t, noOwner, data).expect(t, "/v1/backup", old, http.StatusUnauthorized, "")
-	if info, err := os.Stat(adminkey.LocalFile(data)); err != nil || info.Mode().Perm() != 0o600 {
+	if info, err := os.Stat(adminkey.LocalFile(data)); err != nil || info.Mode().Perm()&^0o040 != 0o600 {
 		t.Errorf("the token's file: %v, %v", info, err)
 	}
 }
@@ -90,11 +91,35 @@ func TestAnUnwrittenTokenAdmitsNobody(t *testing.T) {
 	a.expect(t, "/readyz", "", http.StatusOK, "")
 }
 
-// A system that names owners needs no token, and gets no file.
+// A caller that the system identifies needs no token, even on a full disk. Any other caller can show the token.
 func TestKnownOwnersNeedNoToken(t *testing.T) {
+	if os.Geteuid() == overflowUID() {
+		t.Skip("the system cannot identify this user")
+	}
+	caller := os.Geteuid()
+	owner := func(_, _ netip.AddrPort) (int, error) { return caller, nil }
 	data := t.TempDir()
-	guardWith(t, func(_, _ netip.AddrPort) (int, error) { return os.Geteuid(), nil }, data).expect(t, "/v1/backup", "", http.StatusOK, "")
-	if files, err := os.ReadDir(data); err != nil || len(files) > 0 {
-		t.Errorf("the data directory has %v, %v", files, err)
+	a := guardWith(t, owner, data)
+	a.expect(t, "/v1/backup", "", http.StatusOK, "")
+	guardWith(t, owner, filepath.Join(data, "missing")).expect(t, "/v1/backup", "", http.StatusOK, "")
+
+	caller = overflowUID()
+	a.expect(t, "/v1/backup", "", http.StatusUnauthorized, adminkey.LocalFile(data))
+	a.expect(t, "/v1/backup", adminkey.LocalToken(data, a.bound.String()), http.StatusOK, "")
+}
+
+// The file system knows the members that come from a directory service. A node without its own group shares nothing.
+func TestOnlyTheNodesOwnGroupCanReadTheToken(t *testing.T) {
+	for group, want := range map[*user.Group][2]os.FileMode{nil: {0o700, 0o600}, {Name: "rookery"}: {0o710, 0o640}} {
+		data := filepath.Join(t.TempDir(), "data")
+		if err := os.Mkdir(data, 0o700); err != nil {
+			t.Fatal(err)
+		}
+		requireLocalToken(nil, &net.TCPAddr{}, data, group, slog.New(slog.DiscardHandler))
+		for i, path := range []string{data, adminkey.LocalFile(data)} {
+			if info, err := os.Stat(path); err != nil || info.Mode().Perm() != want[i] {
+				t.Errorf("with the group %v, %s is %v, %v", group, path, info, err)
+			}
+		}
 	}
 }

@@ -20,8 +20,8 @@ import (
 type ownerLookup func(source, destination netip.AddrPort) (uid int, err error)
 
 // RefuseOtherUsers protects an admin address that has no token from the machine's other users. It admits
-// root, the node's user and the members of that user's own group. If the system does not tell who has
-// connected, it admits whoever can read a token that it writes to the directory data.
+// a caller whom the system identifies as root, the node's user or a member of that user's own group.
+// Any other caller needs the token that it writes to the directory data, which the same users can read.
 //
 // Probes and metrics stay open, and requests from other machines pass, because only an address that was
 // opened to them gets any. The node must listen on bound already.
@@ -34,20 +34,19 @@ func (owner ownerLookup) refuseOtherUsers(next http.Handler, bound net.Addr, dat
 		return next // Listen lets only its owner use a Unix socket
 	}
 
-	var guarded http.Handler
+	o := operators{uid: os.Geteuid(), unmapped: overflowUID(), group: ownGroup(), owner: owner}
 	if err := owner.try(bound); err != nil {
 		log.Info("this system does not tell who connects to the admin address, so the address wants a token", "file", adminkey.LocalFile(data), "cause", err)
-		guarded = requireLocalToken(next, bound, data, log)
-	} else {
-		guarded = operators{uid: os.Geteuid(), group: ownGroup(), owner: owner}.guard(next)
+		o.owner = func(_, _ netip.AddrPort) (int, error) { return 0, err }
 	}
+	withToken := requireLocalToken(next, bound, data, o.group, log)
 
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if isMonitoring(r) || isFromOtherMachine(r) {
+		if isMonitoring(r) || isFromOtherMachine(r) || o.hasSent(r) {
 			next.ServeHTTP(w, r)
 			return
 		}
-		guarded.ServeHTTP(w, r)
+		withToken.ServeHTTP(w, r)
 	})
 }
 
@@ -66,17 +65,32 @@ func (owner ownerLookup) try(bound net.Addr) error {
 }
 
 // requireLocalToken refuses everybody if it cannot write the token, so that a node with a full disk still starts.
-func requireLocalToken(next http.Handler, bound net.Addr, data string, log *slog.Logger) http.Handler {
-	const cause = "this system does not tell the node which user has connected"
+func requireLocalToken(next http.Handler, bound net.Addr, data string, group *user.Group, log *slog.Logger) http.Handler {
+	const cause = "the node cannot identify the caller as root, its own user or a member of its own group"
 	token := adminkey.NewLocalToken(bound.String())
-	refusal := fmt.Errorf("%s; as root or the node's user, give `rookery ctl` --admin-token-file %q, or send that file's text as Authorization: Bearer",
+	refusal := fmt.Errorf("%s; as one of those users, give `rookery ctl` --admin-token-file %q, or send that file's text as Authorization: Bearer",
 		cause, adminkey.LocalFile(data))
 
 	if err := adminkey.WriteLocalToken(data, token); err != nil {
-		refusal = fmt.Errorf("%s, and the node cannot write an admin token (%w); correct that or set admin-token-file, and restart the node", cause, err)
-		log.Error("the admin address serves only probes and metrics", "err", refusal)
+		refusal = fmt.Errorf("%s, and cannot write an admin token (%w); correct that or set admin-token-file, and restart the node", cause, err)
+		log.Error("the admin address has no token for callers that the node cannot identify", "err", err)
+	} else if err := shareToken(data, group); err != nil {
+		log.Warn("the node's group cannot read the admin token", "err", err)
 	}
 	return requireToken(next, token, refusal)
+}
+
+// shareToken lets a group read the token, and nothing else in the data directory. Only the kernel knows
+// the members that come from a directory service.
+func shareToken(data string, group *user.Group) error {
+	dir, err := os.Stat(data)
+	if err != nil || group == nil {
+		return err
+	}
+	if err := os.Chown(adminkey.LocalFile(data), -1, os.Getegid()); err != nil {
+		return err
+	}
+	return errors.Join(os.Chmod(adminkey.LocalFile(data), 0o640), os.Chmod(data, dir.Mode()|0o010))
 }
 
 func isFromOtherMachine(r *http.Request) bool {
@@ -97,9 +111,18 @@ func addrPort(text string) netip.AddrPort {
 
 // operators are the users of this machine who may use the admin address, besides root.
 type operators struct {
-	uid   int
-	group *user.Group // may be nil
-	owner ownerLookup
+	uid      int
+	unmapped int         // see overflowUID
+	group    *user.Group // may be nil
+	owner    ownerLookup
+}
+
+// overflowUID is the id that Linux reports for every user whom the node's user namespace does not map.
+func overflowUID() int {
+	uid := 65534
+	text, _ := os.ReadFile("/proc/sys/kernel/overflowuid")
+	_, _ = fmt.Sscan(string(text), &uid) // without that file, the kernel's default stays
+	return uid
 }
 
 // ownGroup returns the node's group if that has the name of the node's user, as "rookery" has. A shared
@@ -113,31 +136,10 @@ func ownGroup() *user.Group {
 	return group
 }
 
-func (o operators) guard(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if err := o.check(r); err != nil {
-			refuse(w, r, http.StatusForbidden, err)
-			return
-		}
-		next.ServeHTTP(w, r)
-	})
-}
-
-// check returns why a request from this machine is refused, or nil.
-func (o operators) check(r *http.Request) error {
+// hasSent reports whether the system identifies the sender of a request from this machine as an operator.
+func (o operators) hasSent(r *http.Request) bool {
 	uid, err := o.owner(endsOf(r))
-	if err != nil {
-		return fmt.Errorf("cannot tell which user of this machine has connected (%w); give the node and `rookery ctl` an --admin-token-file", err)
-	}
-	if uid == 0 || uid == o.uid || o.hasInGroup(uid) {
-		return nil
-	}
-
-	remedy := "give the node and `rookery ctl` an --admin-token-file"
-	if o.group != nil {
-		remedy = "join the node's group with `sudo usermod -aG " + o.group.Name + " $USER`"
-	}
-	return fmt.Errorf("the admin address does not admit the user with id %d; use sudo or the node's own user, or %s", uid, remedy)
+	return err == nil && uid != o.unmapped && (uid == 0 || uid == o.uid || o.hasInGroup(uid))
 }
 
 // hasInGroup reads the system's files each time, so that a new member needs no restart and no new login.

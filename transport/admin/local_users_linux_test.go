@@ -49,7 +49,7 @@ func TestOtherUsersGetOnlyProbesAndMetrics(t *testing.T) {
 	defer server.Close()
 
 	for path, ofOthers := range map[string]int{
-		"/v1/backup": 403, "/v1/status": 403, "/debug/pprof/heap": 403, "/metrics/../v1/backup": 403,
+		"/v1/backup": 401, "/v1/status": 401, "/debug/pprof/heap": 401, "/metrics/../v1/backup": 401,
 		"/metrics": 200, "/healthz": 200, "/readyz": 200, "/servingz": 200,
 	} {
 		for uid, want := range map[int]int{0: 200, nobody: ofOthers} {
@@ -62,7 +62,7 @@ func TestOtherUsersGetOnlyProbesAndMetrics(t *testing.T) {
 			}
 			body, _ := io.ReadAll(response.Body)
 			response.Body.Close()
-			if response.StatusCode != want || want == 403 && !strings.Contains(string(body), "use sudo") {
+			if response.StatusCode != want || want == 401 && !strings.Contains(string(body), "--admin-token-file") {
 				t.Errorf("user %d gets %s for %s, want %d: %s", uid, response.Status, path, want, body)
 			}
 		}
@@ -88,15 +88,20 @@ func TestWhoIsAnOperator(t *testing.T) {
 	request := &http.Request{RemoteAddr: c.LocalAddr().String()}
 	request = request.WithContext(context.WithValue(t.Context(), http.LocalAddrContextKey, c.RemoteAddr()))
 
-	if err := (operators{owner: socketOwner, uid: nobody}).check(request); err != nil {
-		t.Errorf("the node's own user: %v", err)
-	}
-	if err := (operators{owner: socketOwner, uid: 1, group: &user.Group{Gid: account.Gid}}).check(request); err != nil {
-		t.Errorf("a member of its group: %v", err)
-	}
-	err = operators{owner: socketOwner, uid: 1, group: &user.Group{Gid: "1", Name: "rookery"}}.check(request)
-	if err == nil || !strings.Contains(err.Error(), "usermod -aG rookery") {
-		t.Errorf("another user: %v", err)
+	own, other := &user.Group{Gid: account.Gid}, &user.Group{Gid: "1"}
+	for name, c := range map[string]struct {
+		operators
+		want bool
+	}{
+		"the node's own user":                  {operators{uid: nobody, unmapped: -1}, true},
+		"a member of its group":                {operators{uid: 1, group: own, unmapped: -1}, true},
+		"another user":                         {operators{uid: 1, group: other, unmapped: -1}, false},
+		"an unmapped user, with the node's id": {operators{uid: nobody, unmapped: nobody}, false},
+		"an unmapped user, with a member's id": {operators{uid: 1, group: own, unmapped: nobody}, false},
+	} {
+		if c.owner = socketOwner; c.hasSent(request) != c.want {
+			t.Errorf("%s is admitted: %t", name, !c.want)
+		}
 	}
 }
 
