@@ -220,7 +220,7 @@ func (r *fileReader) entry(key, value *yaml.Node) {
 	}
 	r.seen[key.Value] = key.Line
 	texts, ok := r.texts(s, key.Value, value)
-	if ok && !isFormerDefault(s, texts, key.HeadComment) {
+	if ok {
 		r.settings = append(r.settings, given{s, texts, where{key.Value, r.at(key.Line), key.Line, marksDefault(key.HeadComment)}})
 	}
 }

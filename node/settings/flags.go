@@ -17,7 +17,7 @@ type where struct {
 	place    string // rookery.yaml:12; empty for flags and the environment
 	line     int    // 12
 
-	printedDefault bool // the line follows fromDefault
+	printedDefault bool // the line follows the comment printedDefault
 }
 
 func (w where) String() string {

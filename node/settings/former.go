@@ -1,11 +1,12 @@
 package settings
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 )
 
-// This file reads what `rookery config` printed up to release 0.8, because operators' files have that.
+// This file reads what `rookery config` printed up to release 0.9, because operators' files have that.
 // No help, suggestion or output shows the former names.
 
 // heapFloor has no effect.
@@ -23,15 +24,35 @@ func byName(settings []Setting) map[string]Setting {
 	return table
 }
 
-// formerDefaults has the defaults of release 0.8 that have changed, each with a word that only today's comment has.
-var formerDefaults = map[string]struct{ value, newWord string }{
-	"registration":  {"open", "loopback"},
-	"history-quota": {"1GiB", "unlimited"},
+// printedDefault is the comment that releases up to 0.9 printed above each default.
+const printedDefault = "# From: default"
+
+func marksDefault(comment string) bool {
+	return strings.HasSuffix(strings.TrimSpace(comment), printedDefault)
 }
 
-// isFormerDefault reports whether a file has a value only because release 0.8 printed that as the default.
-// The same value below today's comment is the operator's own.
-func isFormerDefault(s Setting, texts []string, comment string) bool {
-	former, hasChanged := formerDefaults[s.Name]
-	return hasChanged && slices.Equal(texts, []string{former.value}) && marksDefault(comment) && !strings.Contains(comment, former.newWord)
+// formerDefaults has the defaults of release 0.8 that have changed.
+var formerDefaults = map[string]string{"registration": "open", "history-quota": "1GiB"}
+
+// checkFormerDefault refuses a value that is either the operator's choice, or only what release 0.8 printed.
+func checkFormerDefault(g given) error {
+	former, hasChanged := formerDefaults[g.setting.Name]
+	if !hasChanged || !g.where.printedDefault || !slices.Equal(g.texts, []string{former}) {
+		return nil
+	}
+	return fmt.Errorf("%s is marked as the default, but was the default only up to release 0.8. To keep %[1]s, delete the comment %q above it. For today's default, %s, delete the setting",
+		former, printedDefault, forDisplay(g.setting, new(Default())))
+}
+
+// repeatsDefault reports whether the file has a setting only because a release up to 0.9 printed them all.
+func (e *Effective) repeatsDefault(s Setting) bool {
+	return e.from[s.Name].printedDefault && s.differsIfStated() && lines(s, &e.Config) == s.Default()
+}
+
+// warnOfPrintedDefaults says how to get a file in which no line needs its comment.
+func (e *Effective) warnOfPrintedDefaults() {
+	if slices.ContainsFunc(Settings(), e.repeatsDefault) {
+		e.Warnings = append(e.Warnings, fmt.Sprintf("%s was printed by an earlier release, so its unchanged service settings below %q do not override the cluster's; "+
+			"run `rookery config --config FILE > NEW`, which comments them out, and replace the file", e.Config.File, printedDefault))
+	}
 }

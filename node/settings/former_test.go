@@ -17,7 +17,7 @@ func TestFileWithFormerNames(t *testing.T) {
 			t.Errorf("accept-rate comes from the %s", s.Source)
 		}
 	}
-	if got := e.Config.Node.Conns.FailedAttempts; got != 9 || len(e.Warnings) > 0 {
+	if got := e.Config.Node.Conns.FailedAttempts; got != 9 || len(e.Warnings) != 1 || !strings.Contains(e.Warnings[0], "printed by an earlier release") {
 		t.Errorf("failures-per-address is %d, with the warnings %q", got, e.Warnings)
 	}
 }

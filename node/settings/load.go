@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -63,6 +64,7 @@ func LoadPartly(args, environ []string, switches ...Switch) (*Effective, error) 
 			l.bad[name] = true
 		}
 	}
+	l.warnOfPrintedDefaults()
 	l.isParsed = len(all) == 0
 	if all = append(all, l.validate()...); len(all) > 0 {
 		l.faults = all
@@ -103,7 +105,7 @@ func (l *loader) take(values []given) Faults {
 			l.Warnings = append(l.Warnings, warning)
 		}
 		if err == nil {
-			err = g.setting.readWhole(&l.Config, texts)
+			err = cmp.Or(checkFormerDefault(g), g.setting.readWhole(&l.Config, texts))
 		}
 		for _, one := range each(err) {
 			faults = append(faults, LoadFault{[]string{name}, g.where.String() + ": " + one.Error(), g.where.line})
@@ -177,13 +179,6 @@ func each(err error) []error {
 
 // Switch reports whether a command's own flag was given.
 func (e *Effective) Switch(name string) bool { return e.switches[name] }
-
-// repeatsDefault reports whether the file has a setting only because `rookery config` prints them all. That matters
-// for the service's settings, which nodes inherit, and for accept-rate, which follows the load unless it is stated.
-func (e *Effective) repeatsDefault(s Setting) bool {
-	matters := s.Scope != Machine || s.Name == "accept-rate"
-	return e.from[s.Name].printedDefault && matters && lines(s, &e.Config) == s.Default()
-}
 
 // origin describes the source of a value.
 func (e *Effective) origin(s Setting) string {

@@ -11,15 +11,8 @@ import (
 	"github.com/rookery-im/rookery/internal/redact"
 )
 
-// fromDefault ends the comment above a default. A file that repeats it in this way does not state the setting.
-const fromDefault = "# From: default"
-
-func marksDefault(comment string) bool {
-	return strings.HasSuffix(strings.TrimSpace(comment), fromDefault)
-}
-
 // YAML returns a file that reproduces the configuration. Comments give each setting's meaning and
-// source.
+// source. A default is commented out if stating it would change anything.
 func (e *Effective) YAML() (string, error) {
 	return e.print("It is a valid configuration file.", identity)
 }
@@ -46,7 +39,14 @@ func (e *Effective) print(remark string, display func(string) string) (string, e
 				return comment(s.Doc+": "+lines(s, &e.Config)+" ("+e.origin(s)+"). Cannot be set in a file.", "# "), nil
 			}
 			entry, err := entry(s, &e.Config, display)
-			return comment(sentence(s), "# ") + "# From: " + e.origin(s) + "\n" + entry, err
+			origin := e.origin(s)
+			if origin == "default" {
+				origin = "the default"
+				if s.differsIfStated() {
+					entry = comment(entry, "#")
+				}
+			}
+			return comment(sentence(s), "# ") + "# From: " + origin + "\n" + entry, err
 		})
 }
 

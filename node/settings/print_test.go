@@ -142,7 +142,7 @@ func TestPrintedConfigNamesSources(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{
-		"# From: --listen\nlisten: :1\n", "# From: " + file + ":2\nshards: 3\n", "# From: ROOKERY_DRAIN_TIMEOUT\ndrain-timeout: 9s\n", "# From: default\nadmin: 127.0.0.1:9090\n",
+		"# From: --listen\nlisten: :1\n", "# From: " + file + ":2\nshards: 3\n", "# From: ROOKERY_DRAIN_TIMEOUT\ndrain-timeout: 9s\n", "# From: the default\nadmin: 127.0.0.1:9090\n",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("lacks %q:\n%s", want, text)
