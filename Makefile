@@ -5,6 +5,8 @@
 DATA   ?= ./data
 LISTEN ?= 127.0.0.1:8080
 ADMIN  ?= 127.0.0.1:9090
+# Opens registration for one run, unless the caller has settings that the flag would override.
+OPEN   := $(if $(ROOKERY_REGISTRATION)$(ROOKERY_CONFIG)$(ROOKERY_PUBLIC_URL),,--registration open)
 
 # Exact versions: the same verdict here, in CI and in a year.
 GOLANGCI_VERSION  := v2.15.0
@@ -104,12 +106,12 @@ build: ## one static binary at bin/rookery
 	go build -ldflags '-X github.com/rookery-im/rookery/internal/version.commit=$(COMMIT)' -o bin/rookery ./cmd/rookery
 
 .PHONY: run
-run: build ## start a node with its data in ./data
-	bin/rookery serve --data $(DATA) --listen $(LISTEN) --admin $(ADMIN)
+run: build ## start a node with its data in ./data; on loopback, anyone may register
+	bin/rookery serve --data $(DATA) --listen $(LISTEN) --admin $(ADMIN) $(if $(filter 127.0.0.1:% localhost:% [::1]:%,$(LISTEN)),$(OPEN))
 
 .PHONY: cluster
 cluster: build ## start three nodes on this machine, with their data in ./data/1, 2 and 3
-	@scripts/cluster bin/rookery $(DATA)
+	@scripts/cluster bin/rookery $(DATA) $(OPEN)
 
 .PHONY: quick
 quick: ## the tests that start no process, with fewer seeds; takes PACKAGES and TESTS too

@@ -102,6 +102,7 @@ func newNode(t testing.TB, more ...string) *node {
 	n := &node{t: t, path: path, address: nettest.FreeAddress(t), dir: t.TempDir()}
 	n.args = append([]string{
 		"serve", "--data", filepath.Join(n.dir, "data"), "--listen", n.address, "--shards", "4", "--admin", nettest.SocketPath(t, "admin.sock"),
+		"--registration", "open",
 	}, more...)
 	n.start()
 	t.Cleanup(func() {

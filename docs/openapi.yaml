@@ -134,7 +134,7 @@ paths:
                 user: { $ref: "#/components/schemas/UserId" }
                 name: { $ref: "#/components/schemas/Name" }
                 password: { $ref: "#/components/schemas/NewPassword" }
-                invite: { type: string, description: Required if registration is by invitation. }
+                invite: { type: string, description: The code or the link of an invitation. Required if registration is by invitation. }
                 proof: { type: string, maxLength: 4096, format: max-4096-bytes, description: "For a registration webhook: whatever its operator requires, such as a code." }
             example: { user: alice, name: Alice, password: correct horse }
       responses:

@@ -43,30 +43,6 @@ func expectAnswer(t *testing.T, n *Node, want int, call, header, body string) {
 	}
 }
 
-// A stranger needs an invitation, also behind a proxy that no setting names.
-func TestStrangersNeedAnInvitation(t *testing.T) {
-	t.Parallel()
-	const proxied = "X-Forwarded-For: 192.0.2.1"
-	for name, row := range map[string]struct {
-		change          func(*Config)
-		direct, byProxy int
-	}{
-		"private": {nil, http.StatusCreated, http.StatusForbidden},
-		"public":  {func(c *Config) { c.PublicURL = "wss://chat.example.org" }, http.StatusForbidden, http.StatusForbidden},
-		"opened":  {func(c *Config) { c.Registration = "open" }, http.StatusCreated, http.StatusCreated},
-	} {
-		t.Run(name, func(t *testing.T) {
-			n := startReady(t, row.change)
-			defer (&testCluster{t: t}).end(n)
-
-			expectAnswer(t, n, row.direct, "POST /v1/users", "", `{"user":"alice","password":"correct horse"}`)
-			expectAnswer(t, n, row.byProxy, "POST /v1/users", proxied, `{"user":"bob","password":"correct horse"}`)
-			code := askOperator(t, n, "/v1/invites", "code")
-			expectAnswer(t, n, http.StatusCreated, "POST /v1/users", proxied, `{"user":"carol","password":"correct horse","invite":"`+code+`"}`)
-		})
-	}
-}
-
 // A backend passes on the names that its users have chosen.
 func TestNoNameOpensAnotherAccount(t *testing.T) {
 	t.Parallel()

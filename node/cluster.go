@@ -24,7 +24,7 @@ func (n *Node) openCluster() error {
 	var err error
 	n.agent, err = agent.New(agent.Config{
 		Dir: n.dir, Mux: n.mux, Version: n.cfg.Version, Zone: c.Zone, Roles: c.Roles, Addresses: n.cfg.Addresses(),
-		Name: n.cfg.NodeName(n.dir.Path()), Limits: n.cfg.OwnLimits(), Light: n.light(),
+		Name: n.cfg.NodeName(n.dir.Path()), Limits: n.cfg.OwnLimits(), Light: n.first.light(),
 		Stated: n.cfg.Statements(),
 		Expect: n.cfg.ExpectedNodes(), Create: n.createCluster, Lookup: n.cfg.Lookup(),
 		ReplaceAfter: c.ReplaceAfter, RemoveGatewaysAfter: n.cfg.Bootstrap.RemoveGatewaysAfter,

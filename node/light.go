@@ -6,8 +6,8 @@ import (
 	"github.com/rookery-im/rookery/persistence/raftlog"
 )
 
-// light reports whether this node is a gateway without a log, a store and its readers.
-func (n *Node) light() bool { return n.first.store == nil }
+// light reports whether the loop belongs to a gateway without a log, a store and its readers.
+func (l *loop) light() bool { return l.store == nil }
 
 // needsStorage is false for a gateway that never had a replica. A former data node must
 // hand over its replicas, and remember their ids.

@@ -24,7 +24,7 @@ func (n *Node) startMaintenance(ctx context.Context) {
 	n.running.Go(func() { n.time.Run(ctx) })
 	e := &n.erasers
 	e.open()
-	if !n.light() {
+	if !n.first.light() {
 		for i, l := range n.shardLoops {
 			e.start(ctx, l, n.dir.StoreOf(i), l.startMaintenance(ctx))
 		}

@@ -114,7 +114,7 @@ func parse(args []string, getenv func(string) string, stderr io.Writer) (options
 	fs.Usage = func() {
 		fmt.Fprint(stderr, "Usage: rookery chat [flags]\n\nA chat in the terminal: full screen, or line mode in a pipe. docs/users/chat.md explains it.\n\n")
 		fs.PrintDefaults()
-		fmt.Fprint(stderr, "\nROOKERY_PASSWORD gives the password, ROOKERY_INVITE an invitation code.\n")
+		fmt.Fprint(stderr, "\nROOKERY_PASSWORD gives the password, ROOKERY_INVITE an invitation's link or code.\n")
 	}
 	fs.StringVar(&o.server, "server", "", "address of the server (default: the last one, or "+defaultServer+")")
 	fs.StringVar(&o.user, "user", "", "name of the account (default: the last one)")

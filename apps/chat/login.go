@@ -175,8 +175,8 @@ func (d *loginFlow) introduce(ctx context.Context, a account, likelyNew bool) er
 	err = d.register(ctx, a, shown)
 	var server *client.Error
 	for errors.As(err, &server) && server.Reason == client.ReasonInviteRequired {
-		d.say("%s", map[bool]string{true: "This server takes new people by invitation.", false: "That code does not work."}[d.invite == ""])
-		if d.invite, err = d.console.ask(ctx, "Invitation code", ""); err != nil {
+		d.say("%s", map[bool]string{true: "This server takes new people by invitation.", false: "That invitation does not work."}[d.invite == ""])
+		if d.invite, err = d.console.ask(ctx, "Invitation link or code", ""); err != nil {
 			return err
 		}
 		if d.invite == "" {

@@ -84,7 +84,7 @@ Commands:
   group delete ID [--yes]    delete a group or channel and its history permanently
   media delete ID            take a file down permanently, with every id of the same bytes
   media taken-down           print the list of takedowns, for --taken-down of restore and recover
-  invite                     create an invitation for one user
+  invite [--json]            print a link with which one person creates an account
   report list [resolved]     show users' open reports, or the resolved ones, newest first
        [--limit 100] [--json]
   report resolve ID          close a report
@@ -303,13 +303,17 @@ func (c *call) checkFlags(line string) error {
 
 func (c *call) invite(ctx context.Context) error {
 	var made struct {
-		Code      string
-		ExpiresAt time.Time
+		Code      string    `json:"code"`
+		Link      string    `json:"link,omitempty"`
+		ExpiresAt time.Time `json:"expiresAt"`
 	}
 	if err := c.ask(ctx, http.MethodPost, "/v1/invites", &made); err != nil {
 		return err
 	}
-	fmt.Fprintf(c.out, "%s  valid until %s\n", made.Code, made.ExpiresAt.Format(time.RFC3339))
+	if c.json {
+		return c.print(made)
+	}
+	fmt.Fprintf(c.out, "%s  valid until %s\n", cmp.Or(made.Link, made.Code), made.ExpiresAt.Format(time.RFC3339))
 	return nil
 }
 

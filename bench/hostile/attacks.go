@@ -55,7 +55,7 @@ func Attacks() []Attack {
 
 		{"registrations", "auth.AccountsPerSecond, and auth.PasswordWorkers", calls(32, registrations)},
 		{"logins", "auth.AccountsPerSecond, and auth.PasswordWorkers", calls(32, logins)},
-		{"device-churn", "auth.AccountsPerSecond, and limits.Devices", calls(8, deviceChurn)},
+		{"device-churn", "auth.AccountsPerSecond, and limits.Devices", calls(Churners, deviceChurn)},
 		{"refreshes", "the rate of requests of a device", calls(16, refreshes)},
 		{"profiles", "the rate of requests of a device", calls(16, profiles)},
 		{"blocks", "limits.Blocks, and the rate of requests of a device", calls(16, blocks)},

@@ -28,6 +28,8 @@ type Field struct {
 	Attackers []User
 	// Victim is a user whose name the attackers know.
 	Victim string
+	// Invitations are for the Churners, if the node asks for them.
+	Invitations [Churners]string
 	// Subnet is the second byte of the source addresses, 127.Subnet.x.y.
 	Subnet byte
 	// Conns is how many connections an attack that only holds them holds.

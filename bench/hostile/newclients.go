@@ -40,15 +40,16 @@ func (n *NewClients) Connect(ctx context.Context, during time.Duration) []time.D
 }
 
 // Register is like Connect for clients that create an account, which hashes a password.
-func (n *NewClients) Register(ctx context.Context, during time.Duration) []time.Duration {
-	return paced(ctx, during, RegisterEvery, func(int) time.Duration {
+// One client registers for each invitation, which is empty if the node asks for none.
+func (n *NewClients) Register(ctx context.Context, invitations []string) []time.Duration {
+	return paced(ctx, time.Duration(len(invitations))*RegisterEvery, RegisterEvery, func(client int) time.Duration {
 		ctx, cancel := context.WithTimeout(ctx, ConnectTimeout)
 		defer cancel()
 		i := int(n.registered.Add(1))
 		f := Field{Address: n.Address, Subnet: n.Subnet + 1 + byte(i/perNetwork%registerSubnets)}
 		c, begin := f.caller(i%perNetwork*perNetwork, &Score{}), time.Now()
 		defer c.http.CloseIdleConnections()
-		if c.register(ctx, unknownUser()) != http.StatusCreated {
+		if c.register(ctx, unknownUser(), invitations[client]) != http.StatusCreated {
 			return ConnectTimeout
 		}
 		return min(ConnectTimeout, time.Since(begin))

@@ -43,7 +43,7 @@ func startTLSServer(t *testing.T) *server {
 	if err = errors.Join(err, os.WriteFile(file, pair, 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	s := startServer(t, "--tls-cert", file, "--tls-key", file, "--registration", "open")
+	s := startServer(t, "--tls-cert", file, "--tls-key", file)
 	s.tls = true
 	return s
 }
@@ -76,7 +76,7 @@ func startServer(t *testing.T, more ...string) *server {
 	if s.log, err = os.Create(filepath.Join(dir, "server.log")); err != nil {
 		t.Fatal(err)
 	}
-	args := append([]string{"serve", "--data", filepath.Join(dir, "data"), "--listen", s.address, "--admin", socket}, more...)
+	args := append([]string{"serve", "--data", filepath.Join(dir, "data"), "--listen", s.address, "--admin", socket, "--registration", "open"}, more...)
 	s.process = exec.Command(binary, args...)
 	s.process.Stdout, s.process.Stderr = s.log, s.log
 	s.process.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}

@@ -134,7 +134,18 @@ func (h *Hostile) field(ctx context.Context, env *Env, n int, attack string) (ho
 		return f, err
 	}
 	f.Victim, f.Attackers = users[0].Name, users[1:]
-	return f, nil
+	if attack == "device-churn" {
+		err = invite(ctx, env, f.Invitations[:])
+	}
+	return f, err
+}
+
+// invite fills codes with new invitations, if the node asks for them.
+func invite(ctx context.Context, env *Env, codes []string) (err error) {
+	for i := 0; i < len(codes) && err == nil && env.Node.About.Registration == "invite"; i++ {
+		codes[i], err = env.Node.Admin.Invite(ctx)
+	}
+	return err
 }
 
 // newClientsOf creates the accounts that connect during the attacks.

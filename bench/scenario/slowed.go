@@ -92,6 +92,14 @@ func (o *attackTrial) calm(ctx context.Context, w *World) error {
 // measurePhase measures one phase while the attacker process runs.
 func (o *attackTrial) measurePhase(ctx context.Context, w *World, name string, orders hostile.Orders) (f trialPhase, err error) {
 	orders.Field, orders.During = o.field, o.lasts()
+	var invitations []string
+	if hostile.Hashes(o.name) {
+		invitations = make([]string, max(1, o.stretch.During/hostile.RegisterEvery))
+	}
+	if err := invite(ctx, w.env, invitations); err != nil {
+		return f, err
+	}
+
 	ended, err := w.env.attack(ctx, orders)
 	if err != nil {
 		return f, err
@@ -100,8 +108,8 @@ func (o *attackTrial) measurePhase(ctx context.Context, w *World, name string, o
 	s := o.stretch
 	s.Name, s.Begin = name, func(ctx context.Context) error {
 		coming.Go(func() { f.welcomed = o.newClients.Connect(ctx, o.stretch.During) })
-		if hostile.Hashes(o.name) {
-			coming.Go(func() { f.registered = o.newClients.Register(ctx, o.stretch.During) })
+		if invitations != nil {
+			coming.Go(func() { f.registered = o.newClients.Register(ctx, invitations) })
 		}
 		return nil
 	}

@@ -61,6 +61,7 @@ type About struct {
 	PID             int             `json:"pid"`
 	Data            string          `json:"data"`
 	Listen          string          `json:"listen"`
+	Registration    string          `json:"registration"`
 	CheckpointEvery string          `json:"checkpointEvery"`
 	Rates           map[string]Rate `json:"rates"`
 }
@@ -138,6 +139,13 @@ func (a *Admin) do(ctx context.Context, method, path string, body, into any) err
 func (a *Admin) About(ctx context.Context) (about About, err error) {
 	err = a.do(ctx, http.MethodGet, "/v1/about", nil, &about)
 	return about, err
+}
+
+// Invite returns the code of a new invitation.
+func (a *Admin) Invite(ctx context.Context) (string, error) {
+	var made struct{ Code string }
+	err := a.do(ctx, http.MethodPost, "/v1/invites", nil, &made)
+	return made.Code, err
 }
 
 // Ready reports whether the node serves; the error says why not.

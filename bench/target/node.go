@@ -103,7 +103,7 @@ func Self(ctx context.Context, cfg SelfConfig) (*Node, error) {
 		set = []string{fmt.Sprintf("checkpoint every %v", cfg.CheckpointEvery)}
 	}
 	if cfg.Limited {
-		command = append(command, "--registration", "open") // TLS would otherwise ask for invitations
+		command = append(command, "--registration", "open")
 	} else {
 		command = append(command, "--registration", "closed", "--rate-sends", "1000000/1000000")
 		lifted = []string{"rate of sends of a device (1000000/s, burst 1000000)", "registration (users are made over the admin address)"}

@@ -144,7 +144,7 @@ func (n *node) redeem(code, user string) *error {
 func (n *node) invite() string {
 	n.t.Helper()
 	var code string
-	n.c.CreateInvite(0, func(c string, _ time.Time, err error) {
+	n.c.CreateInvite(0, false, func(c string, _ time.Time, err error) {
 		if err != nil {
 			n.t.Fatal(err)
 		}
@@ -254,7 +254,7 @@ func TestInviteExpires(t *testing.T) {
 		t.Errorf("%d rows, had %d", len(n.rows), before)
 	}
 	var err error
-	n.c.CreateInvite(InviteLifeMax+1, func(_ string, _ time.Time, e error) { err = e })
+	n.c.CreateInvite(InviteLifeMax+1, false, func(_ string, _ time.Time, e error) { err = e })
 	if err == nil {
 		t.Error("an invite that never expires")
 	}

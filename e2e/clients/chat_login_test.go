@@ -3,10 +3,8 @@
 package clients
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -16,32 +14,6 @@ import (
 
 	"github.com/rookery-im/rookery/e2e/internal/harness"
 )
-
-// invite asks the node's administration for an invitation.
-func invite(t *testing.T, s *harness.Server) string {
-	t.Helper()
-	var socket string
-	for i, a := range s.Args {
-		if a == "--admin" {
-			socket = s.Args[i+1]
-		}
-	}
-	transport := &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		var d net.Dialer
-		return d.DialContext(ctx, "unix", socket)
-	}}
-	defer transport.CloseIdleConnections()
-	resp, err := (&http.Client{Transport: transport}).Post("http://admin/v1/invites", "application/json", nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	var made struct{ Code string }
-	if err := json.NewDecoder(resp.Body).Decode(&made); err != nil || made.Code == "" {
-		t.Fatalf("%s: %v", resp.Status, err)
-	}
-	return made.Code
-}
 
 // The ways in, and those that are shut: each says what to do.
 func TestChatLogin(t *testing.T) {
@@ -61,9 +33,9 @@ func TestChatLogin(t *testing.T) {
 	a.Answers(`Choose a password`, "correct horse")
 	a.Answers(`Once more`, "correct horse")
 	a.Shows(`by invitation`)
-	a.Answers(`Invitation code`, "no-such-code")
-	a.Shows(`That code does not work`)
-	a.Answers(`Invitation code`, invite(t, s))
+	a.Answers(`Invitation link or code`, "no-such-code")
+	a.Shows(`That invitation does not work`)
+	a.Answers(`Invitation link or code`, strings.Fields(s.CtlOutput("invite"))[0])
 	a.Shows(`online$`)
 
 	// One account is open once; a second terminal is for somebody else.

@@ -30,7 +30,7 @@ func TestClusterSecret(t *testing.T) {
 		return "--cluster-secret-file=" + file
 	}
 	text := harness.NewID()
-	c := &harness.Cluster{T: t}
+	c := &harness.Cluster{T: t, DefaultRegistration: true}
 	first := c.Add(secret(text), "--shards=2", "--registration=open")
 	outsider := harness.NewServer(t, secret(harness.NewID()), "--join", c.Seeds[0])
 	outsider.Start()

@@ -82,8 +82,8 @@ func (c *container) invite() string {
 	if err != nil {
 		c.T.Fatalf("ctl invite: %v: %s", err, out)
 	}
-	code, _, _ := strings.Cut(string(out), " ")
-	return code
+	link, _, _ := strings.Cut(string(out), " ")
+	return link
 }
 
 // mount adds a file that the container can only read.

@@ -29,7 +29,7 @@ func TestStatedAndRememberedSettingsOpen(t *testing.T) {
 	s := start(t, recovered)
 	s.expectMailbox(s.login("bob", 1), "alice 1: waits")
 
-	s = start(t, dir)
+	s = start(t, dir, func(c *node.Config) { c.Registration = "" })
 	s.expectCtl("status", "belongs to a drill")
 	if mode := s.Registration(); mode != "closed" {
 		t.Errorf("registration is %s", mode)
@@ -39,7 +39,7 @@ func TestStatedAndRememberedSettingsOpen(t *testing.T) {
 func TestInheritedSettingsOpen(t *testing.T) {
 	t.Parallel()
 	s := start(t, unpack(t, "testdata/statements/level11.tar.gz"), func(c *node.Config) {
-		c.TimeToLive = node.DefaultConfig().TimeToLive
+		c.TimeToLive, c.Registration = node.DefaultConfig().TimeToLive, ""
 		c.Settings = settings.Of(*c)
 	})
 	s.expectCtl("status", "no node states any longer: registration, time-to-live.")

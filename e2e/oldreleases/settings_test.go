@@ -11,14 +11,14 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/harness"
 )
 
-// An upgrade changes no value. Release 0.5 has passed on every setting, and 0.4 none.
+// An upgrade changes no value but a default. Release 0.5 has passed on every setting, and 0.4 none.
 func TestAnUpgradeKeepsTheSettings(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]struct{ registration, source, timeToLive string }{
-		"0.4": {"open", "default", "30d"}, "0.5": {"closed", "cluster", "7d"}, "0.6": {"closed", "cluster", "7d"},
+		"0.4": {"invite", "default", "30d"}, "0.5": {"closed", "cluster", "7d"}, "0.6": {"closed", "cluster", "7d"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := &harness.Cluster{T: t, Begin: harness.Running(harness.Release(name).Server(t))}
+			c := &harness.Cluster{T: t, Begin: harness.Running(harness.Release(name).Server(t)), DefaultRegistration: true}
 			first := c.Add("--shards=2", "--registration=closed", "--time-to-live=7d")
 			second := c.Add()
 			c.RestartAllAs(harness.Binary())

@@ -51,7 +51,7 @@ func TestJoinedNodesDoTheServicesWork(t *testing.T) {
 		"--registration=webhook", "--registration-webhook=" + backend, "--before-send-url=" + backend, "--before-send-on-failure=allow",
 		"--webhook-url=" + receiver.Flags[3], "--webhook-events=user.created", "--backup-to=" + backups, "--backup-every=1s",
 	}
-	c := &harness.Cluster{T: t}
+	c := &harness.Cluster{T: t, DefaultRegistration: true}
 	first := c.Add(slices.Concat([]string{"--shards=6"}, secrets, service)...)
 	second, third := c.Add(secrets...), c.Add(secrets...)
 	c.AwaitReplicated()
@@ -93,9 +93,7 @@ func TestJoinedNodesDoTheServicesWork(t *testing.T) {
 	third.AwaitSend(token, "order")
 	alice.Do("POST /v1/messages", toBob(), nil)
 	second.ExpectSetting("backup-to", "", "default")
-	if status := third.Register("welcome"); status != http.StatusCreated {
-		t.Errorf("an open registration got %d", status)
-	}
+	harness.NewREST(third.Address, "").SignUp(t, "welcome", third.CtlOutput("invite"))
 }
 
 // One node's hook, short time-to-live or webhook, and an internal gateway, leave the other nodes as they are.

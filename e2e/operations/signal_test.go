@@ -88,7 +88,9 @@ func TestAReloadWithAFaultKeepsTheNode(t *testing.T) {
 		t.Skip("the node would inherit that SIGHUP is ignored")
 	}
 	file := fileWith(t, "registration: invite")
-	s := harness.StartServer(t, "--shards=1", "--log-format=json", "--config", file)
+	s := harness.NewServer(t, "--shards=1", "--log-format=json", "--config", file)
+	s.DefaultRegistration = true
+	s.Restart()
 	s.AwaitLogged(`"msg":"Rookery is up"`)
 	reloadWith := func(text string) {
 		if err := errors.Join(os.WriteFile(file, []byte(text), 0o600), s.Process.Process.Signal(syscall.SIGHUP)); err != nil {

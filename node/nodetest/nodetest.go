@@ -17,12 +17,13 @@ type Node struct {
 	Stop func() // drains the node before the test ends
 }
 
-// Config returns the settings of a small node with free ports and a new data directory.
+// Config returns the settings of a small node with free ports, open registration and a new data directory.
 // It has one loop, so that its directory has the same format on any machine.
 func Config(t testing.TB) node.Config {
 	cfg := node.DefaultConfig()
 	cfg.Data, cfg.Listen, cfg.Admin = t.TempDir(), "127.0.0.1:0", "127.0.0.1:0"
 	cfg.Loops, cfg.Shards, cfg.DiskReserve = 1, 2, 1<<20
+	cfg.Registration = "open"
 	return cfg
 }
 

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rookery-im/rookery/cluster/agent"
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/control/service"
 	"github.com/rookery-im/rookery/internal/domain/limits"
@@ -21,7 +20,7 @@ import (
 
 func accountRows() []Setting {
 	return []Setting{{
-		Name: "registration", Scope: Service, Doc: "Who may register an account. webhook calls registration-webhook. If empty, it is invite, but open on a node that listens only on loopback, without TLS, a proxy or public-url",
+		Name: "registration", Scope: Service, Doc: "Who may register an account. webhook calls registration-webhook. If empty, it is invite",
 		kind:   optionalChoice(func(c *Config) *string { return &c.Registration }, "open", "invite", "closed", "webhook"),
 		usedBy: gateways, safer: service.MoreClosed, isOn: func(c *Config) bool { return c.Registration == "webhook" },
 	}, {
@@ -118,22 +117,12 @@ type Issuer struct {
 // Webhook decides who may register when Registration is "webhook".
 type Webhook struct{ URL, SecretFile string }
 
-// RegistrationMode returns Registration, or else its default: "invite" if other machines may reach the node, and
-// "open" if not. The default is each node's own, so that no public node inherits "open" from a private one.
+// RegistrationMode returns Registration, or else its default: "invite", or "open" with an issuer, which decides who has an account.
 func (n Node) RegistrationMode() string {
-	switch {
-	case n.Registration != "":
-		return n.Registration
-	case n.Issuer.Name == "" && Config{Node: n}.isPublic():
-		return "invite"
+	if n.Issuer.Name != "" {
+		return cmp.Or(n.Registration, "open")
 	}
-	return "open"
-}
-
-// isPublic reports whether the settings suggest that clients come from other machines.
-func (c Config) isPublic() bool {
-	hasProxy := len(c.Conns.TrustedProxies) > 0 || len(c.Conns.Proxies) > 0
-	return !agent.IsLoopback(c.Listen) || c.ClientTLS() || c.PublicURL != "" || hasProxy
+	return cmp.Or(n.Registration, "invite")
 }
 
 // checkAccounts checks the registration and issuer settings.

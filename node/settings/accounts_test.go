@@ -1,7 +1,6 @@
 package settings
 
 import (
-	"net/netip"
 	"strings"
 	"testing"
 
@@ -41,24 +40,16 @@ func TestAccountFaults(t *testing.T) {
 	}
 }
 
-// Only a node that nobody else can reach is open by default.
+// No address opens registration, because a node cannot know who reaches it.
 func TestDefaultRegistration(t *testing.T) {
-	proxy := []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}
 	for name, row := range map[string]struct {
 		change func(*Config)
 		want   string
 	}{
-		"loopback":            {func(*Config) {}, "open"},
-		"localhost":           {func(c *Config) { c.Listen = "localhost:8080" }, "open"},
-		"every address":       {func(c *Config) { c.Listen = ":8080" }, "invite"},
-		"a private network":   {func(c *Config) { c.Listen = "10.0.0.1:8080" }, "invite"},
-		"a certificate":       {func(c *Config) { c.TLSCert = "cert.pem" }, "invite"},
-		"ACME":                {func(c *Config) { c.ACME.Domains = []string{"chat.example.org"} }, "invite"},
-		"a public URL":        {func(c *Config) { c.PublicURL = "wss://chat.example.org" }, "invite"},
-		"an HTTP proxy":       {func(c *Config) { c.Conns.TrustedProxies = proxy }, "invite"},
-		"a TCP proxy":         {func(c *Config) { c.Conns.Proxies = proxy }, "invite"},
-		"public, and opened":  {func(c *Config) { c.Listen, c.Registration = ":8080", "open" }, "open"},
-		"public, with issuer": {func(c *Config) { c.Listen, c.Issuer.Name = ":8080", "acme" }, "open"},
+		"loopback":      {func(*Config) {}, "invite"},
+		"every address": {func(c *Config) { c.Listen = ":8080" }, "invite"},
+		"opened":        {func(c *Config) { c.Registration = "open" }, "open"},
+		"an issuer":     {func(c *Config) { c.Issuer.Name = "acme" }, "open"},
 	} {
 		c := DefaultConfig()
 		c.Listen = "127.0.0.1:8080"

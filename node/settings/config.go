@@ -67,7 +67,7 @@ type Node struct {
 	// Echo enables GET /v1/ws/echo.
 	Echo bool
 	// Registration is "open", "invite", "closed" or "webhook", which asks Webhook.
-	// RegistrationMode says what the empty default means. With an external Issuer there is no registration.
+	// The empty default is "invite". With an external Issuer there is no registration.
 	Registration string
 	Webhook      Webhook
 	Issuer       Issuer

@@ -126,9 +126,6 @@ func (c *InForce) drop(name, problem string) {
 // ConfigureAPI sets the fields of the REST API that the cluster can change.
 func (c *Config) ConfigureAPI(to *api.Config) {
 	to.Mode, to.GroupMembers = api.Mode(c.RegistrationMode()), c.GroupMembers
-	if to.Mode == api.Open && c.Registration == "" && c.Issuer.Name == "" { // a proxy may exist that no setting names
-		to.Mode = api.Local
-	}
 	to.Media.PublicURL = c.Media.PublicURL
 	to.AccountsPerSecond, to.AccountsBurst = c.Login.PerSecond, c.Login.Burst
 	to.RequestsPerSecond, to.RequestsBurst, to.ServerRate = c.Requests.PerSecond, c.Requests.Burst, api.Rate(c.ServerRequests)

@@ -36,7 +36,6 @@ type (
 // The modes of registration. Only Update sets Pending.
 const (
 	Open    = accounts.Open
-	Local   = accounts.Local
 	Invite  = accounts.Invite
 	Closed  = accounts.Closed
 	Webhook = accounts.Webhook
@@ -89,7 +88,7 @@ type Config struct {
 	// Mode of registration. Default: Open, which an external issuer requires; accounts
 	// are then created at first login.
 	Mode Mode
-	// Invites is needed in the modes Invite and Local.
+	// Invites is needed in mode Invite.
 	Invites accounts.Invites
 	// Registrar is needed in mode Webhook.
 	Registrar Registrar
@@ -231,7 +230,7 @@ func (c Config) Validate() error {
 	missing("Node", c.Node == "")
 	switch c.Mode {
 	case Open, Closed, "":
-	case Invite, Local:
+	case Invite:
 		missing("Invites", c.Invites == nil)
 	case Webhook:
 		missing("Registrar", c.Registrar == nil)

@@ -78,8 +78,8 @@ export async function freeAddress(): Promise<string> {
   return `127.0.0.1:${port}`;
 }
 
-/** Starts a node with further flags of `rookery serve`, and waits until it is ready. */
-export async function startNode({ args = [], program = binary, ...given }: { args?: string[]; listen?: string; program?: string } = {}): Promise<TestNode> {
+/** Starts a node with further flags of `rookery serve`, and waits until it is ready. Registration is open, unless `open` is false. */
+export async function startNode({ args = [], open = true, program = binary, ...given }: { args?: string[]; open?: boolean; listen?: string; program?: string } = {}): Promise<TestNode> {
   if (!existsSync(program)) throw new Error(`${program} is missing; run make build`);
   const data = await mkdtemp(join(tmpdir(), "rookery-web-"));
   const [listen, admin] = [given.listen ?? (await freeAddress()), await freeAddress()];
@@ -95,7 +95,7 @@ export async function startNode({ args = [], program = binary, ...given }: { arg
     log: () => log,
     async start(nextProgram = program) {
       program = nextProgram;
-      child = spawn(program, ["serve", "--data", join(data, "node"), "--listen", listen, "--admin", admin, ...args], { stdio: ["ignore", "pipe", "pipe"] });
+      child = spawn(program, ["serve", "--data", join(data, "node"), "--listen", listen, "--admin", admin, ...(open ? ["--registration", "open"] : []), ...args], { stdio: ["ignore", "pipe", "pipe"] });
       for (const stream of [child.stdout, child.stderr]) stream?.on("data", (text: Buffer) => (log += text.toString()));
       await until("the node to be ready", async () => {
         if (!running()) throw new Error(`the node has exited:\n${log}`);

@@ -25,7 +25,7 @@ let problems: string[];
 
 before(async () => {
   seed = await freeAddress();
-  nodes.push((first = await startNode({ args: ["--shards", "6", "--gossip", seed, "--registration", "open"] })));
+  nodes.push((first = await startNode({ args: ["--shards", "6", "--gossip", seed] })));
   browser = await startBrowser();
   const context = await browser.newContext({ locale: "en-US" });
   context.setDefaultTimeout(60_000);
@@ -122,7 +122,7 @@ test("a purge needs a second click, and shows its end", async () => {
 test("the map follows a rebalance, and a differing setting is shown", async () => {
   await shows(health(), /NOT FULLY REPLICATED/);
   await mapRow(/Node 1: 6 leader$/);
-  for (const args of [[], ["--registration", "closed"]]) nodes.push(await startNode({ args: ["--gossip", await freeAddress(), "--join", seed, ...args] }));
+  for (const args of [[], ["--registration", "closed"]]) nodes.push(await startNode({ args: ["--gossip", await freeAddress(), "--join", seed, ...args], open: false }));
   await mapRow(/Node 3: .*leader/);
   await mapRow(/Node 1: .*follower/);
   await mapRow(/Health: 6 healthy/);

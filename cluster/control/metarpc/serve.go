@@ -59,7 +59,7 @@ func perform(m *control.Control, from string, ask *controlpb.Request, done func(
 			done(a)
 		})
 	case *controlpb.Request_Invite:
-		m.CreateInvite(time.Duration(b.Invite.GetLife())*time.Millisecond, func(code string, expires time.Time, err error) {
+		m.CreateInvite(time.Duration(b.Invite.GetLife())*time.Millisecond, b.Invite.GetFirst(), func(code string, expires time.Time, err error) {
 			a := Response(err)
 			a.Invite, a.Expires = code, uint64(expires.UnixMilli())
 			done(a)

@@ -20,6 +20,8 @@ type Cluster struct {
 	Nodes []*Server
 	Seeds []string              // gossip addresses
 	Begin func(*exec.Cmd) error // if set, starts the next node that is added
+
+	DefaultRegistration bool // see Server
 }
 
 // StartCluster starts n nodes and waits until each shard has three replicas.
@@ -42,6 +44,7 @@ func (c *Cluster) Add(more ...string) *Server {
 		flags = append(flags, "--join", c.Seeds[0])
 	}
 	s := NewServer(c.T, flags...)
+	s.DefaultRegistration = c.DefaultRegistration
 	if c.Begin != nil {
 		s.Begin = c.Begin
 	}

@@ -30,6 +30,9 @@ type Server struct {
 	Log     *os.File
 	Process *exec.Cmd
 	Ended   chan struct{} // closed when process has ended
+
+	// DefaultRegistration omits `--registration open`, with which the server otherwise starts unless its flags name another mode.
+	DefaultRegistration bool
 }
 
 // NewServer prepares a server without starting it; more are flags of `serve`.
@@ -85,6 +88,9 @@ func (s *Server) WS() string { return "ws://" + s.Address + "/v1/ws" }
 func (s *Server) Start() {
 	s.T.Helper()
 	args := slices.Concat(s.Args, s.Extra)
+	if !s.DefaultRegistration {
+		args = slices.Insert(args, 1, "--registration=open") // a later flag replaces it
+	}
 	fmt.Fprintf(s.Log, "\n==== start %s\n", strings.Join(args, " "))
 	cmd := exec.Command(Binary(), args...)
 	cmd.Stdout, cmd.Stderr = s.Log, s.Log

@@ -31,6 +31,7 @@ final class Node {
         '--listen=$listen',
         '--admin=$admin',
         '--rate-login=1000/1000',
+        '--registration=open',
       ],
       includeParentEnvironment: false,
     );

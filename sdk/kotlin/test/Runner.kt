@@ -38,7 +38,8 @@ fun main(args: Array<String>) {
 }
 
 private fun startNode(binary: String): String {
-    val flags = "serve --data data --listen 127.0.0.1:0 --admin 127.0.0.1:0 --shards 2 --rate-login 1000/1000"
+    val flags = "serve --data data --listen 127.0.0.1:0 --admin 127.0.0.1:0 --shards 2 --rate-login 1000/1000" +
+        " --registration open"
     val log = File("node.log")
     val node = ProcessBuilder(listOf(binary) + flags.split(" ")).redirectErrorStream(true).redirectOutput(log).start()
     Runtime.getRuntime().addShutdownHook(Thread { node.destroyForcibly().waitFor() })

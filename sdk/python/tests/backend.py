@@ -78,7 +78,8 @@ def node(*flags: str) -> Iterator[tuple[str, str]]:
     """Yield a new node's address and an API key."""
     binary = str(Path(os.environ.get("ROOKERY_BIN", ROOT / "bin/rookery")).resolve())
     with tempfile.TemporaryDirectory() as folder, reserved_port() as port, reserved_port() as admin:
-        command = [binary, "serve", "--data", "data", "--shards", "2", *flags]
+        command = [binary, "serve", "--data", "data", "--shards", "2"]
+        command += ["--registration", "open", *flags]
         command += ["--listen", f"127.0.0.1:{port}", "--admin", f"127.0.0.1:{admin}"]
         with running(command, folder):
             url = f"http://127.0.0.1:{port}"

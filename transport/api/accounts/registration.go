@@ -3,11 +3,7 @@ package accounts
 import (
 	"context"
 	"errors"
-	"net"
 	"net/http"
-	"net/url"
-	"slices"
-	"strings"
 
 	"github.com/rookery-im/rookery/internal/domain/fault"
 	"github.com/rookery-im/rookery/internal/domain/ident"
@@ -27,31 +23,6 @@ const (
 	Closed  Mode = "closed"
 	Webhook Mode = "webhook"
 )
-
-// Local is Invite for a request that a proxy has forwarded, and otherwise Open.
-const Local Mode = "local"
-
-// forwardingHeaders are the headers that proxies add to a request.
-var forwardingHeaders = []string{"Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip"}
-
-// of returns the mode that applies to a request.
-func (m Mode) of(r *http.Request) Mode {
-	switch {
-	case m != Local:
-		return m
-	case isForwarded(r):
-		return Invite
-	}
-	return Open
-}
-
-// isForwarded also recognizes a proxy that adds no header, if that passes on a public host name or, as
-// nginx does by default, speaks HTTP/1.0.
-func isForwarded(r *http.Request) bool {
-	host := (&url.URL{Host: strings.ToLower(r.Host)}).Hostname()
-	isLocal := net.ParseIP(host).IsLoopback() || strings.HasSuffix("."+host, ".localhost")
-	return !isLocal || !r.ProtoAtLeast(1, 1) || slices.ContainsFunc(forwardingHeaders, func(name string) bool { return r.Header[name] != nil })
-}
 
 // Pending is the mode of a node that does not know yet who may register. A node cannot start in it.
 const Pending Mode = "pending"
@@ -77,7 +48,7 @@ type Registrar interface {
 
 // register: POST /v1/users.
 func (a *API) register(c *rest.Call) (rest.Reply, *nodepb.Fault) {
-	mode := a.Mode().of(c.R) // read once, so that all steps follow one mode
+	mode := a.Mode() // read once, so that all steps follow one mode
 	switch {
 	case a.Tokens.External():
 		return rest.Reply{}, issuerOnly("registration is off")

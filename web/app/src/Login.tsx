@@ -14,7 +14,7 @@ import { chooseLanguage } from "./ui/chooseLanguage";
 
 function explain(error: unknown, invited: boolean): string {
   if (!(error instanceof RookeryError)) return describeError(error);
-  if (error.reason === "invite_required") return invited ? t("This invitation is not valid. It may be used up or expired.") : t("This server needs an invitation code.");
+  if (error.reason === "invite_required") return invited ? t("This invitation is not valid. It may be used up or expired.") : t("This server needs an invitation.");
   if (error.code === "already_exists") return t("This username is taken.");
   if (error.code === "unauthenticated" && error.reason !== "banned") return t("The username or the password is wrong.");
   return describeError(error);
@@ -98,7 +98,7 @@ export function Login({ enter }: { enter: Enter }) {
           minLength={registering ? 8 : 1}
           autocomplete={registering ? "new-password" : "current-password"}
         />
-        {registering && (asksFor === "invite" || link?.[1]) && <Field key="invite" label={t("Invitation code")} name="invite" hint={t("The server's operator makes one with the command {command}.", { command: "rookery ctl invite" })} defaultValue={link?.[1]} required autocomplete="off" />}
+        {registering && (asksFor === "invite" || link?.[1]) && <Field key="invite" label={t("Invitation link or code")} name="invite" hint={t("The server's operator makes one with the command {command}.", { command: "rookery ctl invite" })} defaultValue={link?.[1]} required autocomplete="off" />}
         {registering && asksFor === "proof" && <Field key="proof" label={t("Verification code")} name="proof" autocomplete="one-time-code" />}
         {error && (
           <p class="error-text" role="alert">

@@ -77,7 +77,7 @@ test("NO_PROXY takes names with their subdomains, ports, addresses and ranges", 
 });
 
 test("REST calls, the WebSocket and the server client go through the proxy, whose password stays out of errors", async (t) => {
-  const node = await startNode({ args: ["--shards", "2", "--registration", "open"] });
+  const node = await startNode({ args: ["--shards", "2"] });
   t.after(() => node.stop());
   const sockets: Socket[] = [];
   const proxy = createServer().on("connect", ({ url, headers }, socket: Socket) => {

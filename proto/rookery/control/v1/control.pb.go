@@ -2308,8 +2308,10 @@ func (*Empty) Descriptor() ([]byte, []int) {
 }
 
 type NewInvite struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Life          uint64                 `protobuf:"varint,1,opt,name=life,proto3" json:"life,omitempty"` // milliseconds
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Life  uint64                 `protobuf:"varint,1,opt,name=life,proto3" json:"life,omitempty"` // milliseconds
+	// first asks for a code that gateways accept only while the cluster has no account.
+	First         bool `protobuf:"varint,2,opt,name=first,proto3" json:"first,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2349,6 +2351,13 @@ func (x *NewInvite) GetLife() uint64 {
 		return x.Life
 	}
 	return 0
+}
+
+func (x *NewInvite) GetFirst() bool {
+	if x != nil {
+		return x.First
+	}
+	return false
 }
 
 type Redemption struct {
@@ -3579,9 +3588,10 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\x05level\x18\x01 \x01(\rR\x05level\x12\x14\n" +
 	"\x05nodes\x18\x02 \x03(\tR\x05nodes\x12\x17\n" +
 	"\adry_run\x18\x03 \x01(\bR\x06dryRun\"\a\n" +
-	"\x05Empty\"\x1f\n" +
+	"\x05Empty\"5\n" +
 	"\tNewInvite\x12\x12\n" +
-	"\x04life\x18\x01 \x01(\x04R\x04life\"4\n" +
+	"\x04life\x18\x01 \x01(\x04R\x04life\x12\x14\n" +
+	"\x05first\x18\x02 \x01(\bR\x05first\"4\n" +
 	"\n" +
 	"Redemption\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x12\n" +
