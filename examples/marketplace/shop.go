@@ -46,7 +46,7 @@ func (s *shop) seed(ctx context.Context) error {
 		}
 	}
 	for _, o := range orders {
-		group := object{"name": o.Item, "owner": bot, "members": []string{buyer, seller}, "whoMayAdd": "ADMINS", "data": o}
+		group := object{"name": o.Item, "owner": bot, "members": []string{buyer, seller}, "data": o}
 		if err := s.api.call(ctx, "PUT", "/group-keys/order-"+o.Number, group, nil); err != nil {
 			return err
 		}

@@ -204,6 +204,21 @@ func (w *world) askedFor(part string) (n int) {
 	return n
 }
 
+// The members of a backend's group add nobody, unless the backend allows it.
+func TestWhoMayAddToABackendsGroup(t *testing.T) {
+	for body, want := range map[string]int{`{"owner":"alice"}`: 1, `{"owner":"alice","whoMayAdd":"EVERYONE"}`: 0} {
+		w := newGroupWorld(t, func(c *Config) { c.APIKeys = anyKey{} })
+		w.script = func(q *nodepb.Ask) (*nodepb.Answer, error) {
+			q.Device = 1 // the script answers only Alice's first device
+			return groupScript(q)
+		}
+		out := w.do("POST", "/v1/server/groups", body, "Authorization:", withAPIKey)
+		if out.Code != 201 || w.askedFor(`"whoMayAdd":"ADMINS"`) != want {
+			t.Errorf("%s: %s, after %s", body, out.Body, w.asked)
+		}
+	}
+}
+
 func TestCreateGroupLeavesOutThoseWhoRefuse(t *testing.T) {
 	w := newGroupWorld(t, func(c *Config) { c.GroupMembers = 5 })
 	out := w.do("POST", "/v1/groups", `{"name":"N","whoMaySend":"ADMINS","members":["nobody","bob","alice","blocker","bob","busy"]}`)
