@@ -1,6 +1,8 @@
 package group
 
 import (
+	"slices"
+
 	"github.com/rookery-im/rookery/actors/group/core"
 	"github.com/rookery-im/rookery/internal/domain/fault"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -40,6 +42,15 @@ func (g *group) reader(user string, account uint64) *storepb.GroupMemberRow {
 	return nil
 }
 
+// removeReader ends a reader's access to the history. A nil row changes nothing. The log has ended, so there is
+// no event, and an owner has no successor.
+func removeReader(t *step, m *storepb.GroupMemberRow) {
+	if i := slices.Index(t.readers, m); i >= 0 {
+		t.readers = slices.Delete(t.readers, i, i+1)
+		t.output.Put(core.MemberRow, m.GetMember().GetUser(), nil)
+	}
+}
+
 // closedRequest takes the requests that only a closed group has among the abandoned ones. Without an answer
 // or a fault, the answer comes later.
 func closedRequest(t *step, ask *nodepb.Ask) (*nodepb.Answer, *nodepb.Fault) {
@@ -58,6 +69,11 @@ func closedRequest(t *step, ask *nodepb.Ask) (*nodepb.Answer, *nodepb.Fault) {
 		return t.listMembers(t.readers, b.ListMembers), nil
 	case *nodepb.GroupRequest_ReadHistory, *nodepb.GroupRequest_ReadLatest, *nodepb.GroupRequest_ClearHistory:
 		return t.past().request(me, ask)
+	case *nodepb.GroupRequest_RemoveMember:
+		if roleOf(me) == roleServer { // a ban needs no row, because nobody can join
+			removeReader(t, t.readers.Member(b.RemoveMember.GetUser()))
+			return done(), nil
+		}
 	}
 	return nil, fault.New(fault.FailedPrecondition, fault.ReasonGroupClosed,
 		"group: is closed; you can only get the group, its members and its history")

@@ -167,9 +167,11 @@ func (t *step) takeStep(m *storepb.Step) {
 			t.devicesChanged(m.DeviceChange())
 		}
 	case *storepb.Step_AccountDeleted:
-		if m := t.memberOf(b.AccountDeleted.GetUser(), b.AccountDeleted.GetAccount()); m != nil {
-			t.leave(m, m.GetMember().GetUser(), eraseHistory)
+		user, account := b.AccountDeleted.GetUser(), b.AccountDeleted.GetAccount()
+		if m := t.memberOf(user, account); m != nil {
+			t.leave(m, user, eraseHistory)
 		}
+		removeReader(t, t.reader(user, account))
 	}
 }
 

@@ -69,8 +69,6 @@ func TestClosedGroupIsOnlyRead(t *testing.T) {
 	if last := len(bob.shown) - 1; bob.shown[last] != "DELETED" || bob.orders[last] != closed.GetOrder() || c.listsTeam("bob2") {
 		t.Errorf("bob was shown %q with the orders %v, or still lists %v", bob.shown, bob.orders, closed)
 	}
-	c.deleteAccount("gone")
-	c.register("gone")
 	c.jump(2 * time.Hour)
 
 	for _, v := range []*nodepb.GroupView{closed, c.closeTeam().GetGroup(), c.viewTeam("bob2").GetGroup()} {
@@ -78,6 +76,8 @@ func TestClosedGroupIsOnlyRead(t *testing.T) {
 			t.Errorf("the closed group is %v", v)
 		}
 	}
+	c.deleteAccount("gone")
+	c.register("gone")
 	c.expectReads("alice", "first", "secret")
 	c.expectReads("bob2", "secret")
 	c.expectReads("late", "secret")
@@ -106,6 +106,104 @@ func TestClosedGroupIsOnlyRead(t *testing.T) {
 	c.must(c.call("alice", hide))
 	c.commitAndCrash(1)
 	c.expectReads("alice")
+}
+
+// The backend removes a reader, even the owner, and a deleted account leaves. The others read on.
+func TestReadersLeaveAClosedGroup(t *testing.T) {
+	c := chatKeeping(t, actor.Forever)
+	phones := c.team("alice", "bob2", "carol")
+	secret := phones[1].say(team, "secret", nil)
+	c.must(c.closeTeam())
+	c.rest()
+	for _, p := range phones {
+		p.waiting()
+	}
+	if c.listsTeam("bob2") {
+		t.Fatal("bob still lists the group")
+	}
+
+	for _, ban := range []bool{false, true} {
+		c.must(c.asBackend(&nodepb.GroupRequest{Body: &nodepb.GroupRequest_RemoveMember{RemoveMember: &nodepb.RemoveMember{User: "alice", Ban: ban}}}))
+	}
+	c.deleteAccount("bob2")
+	for range 2 {
+		if got := c.members("carol"); !slices.Equal(got, []string{"carol MEMBER"}) {
+			t.Errorf("the readers are %q", got)
+		}
+		if f := c.viewTeam("alice").GetFault(); f.GetCode() != string(fault.PermissionDenied) {
+			t.Errorf("alice gets the group: %v", f)
+		}
+		c.expectReads("carol", "secret")
+		c.commitAndCrash(1)
+	}
+
+	c.must(c.takeDown(secret, ""))
+	c.rest()
+	phones[0].expectNotices(1) // her device still had the message
+}
+
+// askEach sends the requests for the groups with the numbers from first to before end at once, and returns the answers.
+func (c *chat) askEach(first, end int, request func(group string) (to string, _ *nodepb.Ask)) (answers []*nodepb.Answer) {
+	var ids []uint64
+	for n := first; n < end; n++ {
+		ids = append(ids, c.start(request(fmt.Sprintf("g_%026d", n))))
+	}
+	c.after(60 * time.Millisecond)
+	for _, id := range ids {
+		answers = append(answers, c.must(c.answers[id]))
+	}
+	return answers
+}
+
+// An account with more groups than one step can leave is deleted in several, and stays in none.
+func TestDeletedAccountLeavesManyGroups(t *testing.T) {
+	t.Run("closed", func(t *testing.T) { deleteBotInGroups(t, 300, 320) })
+	t.Run("open", func(t *testing.T) { deleteBotInGroups(t, 0, limits.GroupsPerUser+10) })
+}
+
+func deleteBotInGroups(t *testing.T, closed, all int) {
+	const batch = 100
+	c := chatKeeping(t, actor.Forever)
+	c.register("alice")
+	c.must(c.ask("bot", &nodepb.Ask{Body: &nodepb.Ask_Register{Register: &nodepb.Register{}}}))
+	c.must(c.ask("bot", &nodepb.Ask{Server: true, Asker: "bot", Body: &nodepb.Ask_PatchProfile{PatchProfile: &nodepb.PatchProfile{Bot: new(true)}}}))
+	inGroups := func(first, end int, asker string, r *nodepb.GroupRequest) []*nodepb.Answer {
+		return c.askEach(first, end, func(group string) (string, *nodepb.Ask) {
+			return group, &nodepb.Ask{Server: true, Asker: asker, Body: &nodepb.Ask_Group{Group: r}}
+		})
+	}
+	closing := &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Close{Close: &nodepb.CloseGroup{}}}
+	for first := 0; first < all; first += batch {
+		end := min(first+batch, all)
+		reserved := c.askEach(first, end, func(group string) (string, *nodepb.Ask) {
+			return "bot", &nodepb.Ask{Server: true, Body: &nodepb.Ask_ReserveGroup{ReserveGroup: &nodepb.ReserveGroup{Group: group}}}
+		})
+		create := &nodepb.CreateGroup{Members: []*storepb.GroupMember{{User: "bot", Account: reserved[0].GetReserved().GetAccount()}}}
+		inGroups(first, end, "alice", &nodepb.GroupRequest{Account: c.accounts["alice"], Body: &nodepb.GroupRequest_Create{Create: create}})
+		if first < closed {
+			inGroups(first, end, "", closing)
+		}
+	}
+
+	deletion := &nodepb.Ask_ManageUser{ManageUser: &nodepb.ManageUser{Body: &nodepb.ManageUser_Delete{Delete: true}}}
+	id := c.start("bot", &nodepb.Ask{Body: deletion})
+	for n := all; c.answers[id] == nil; n-- { // groups close meanwhile
+		if n < all-20 {
+			t.Fatal("the deletion does not end")
+		}
+		inGroups(n-1, n, "", closing)
+	}
+	c.must(c.answers[id])
+	c.rest()
+
+	get := &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Get{Get: &nodepb.GetGroup{}}}
+	for first := 0; first < all; first += batch {
+		for i, a := range inGroups(first, min(first+batch, all), "", get) {
+			if a.GetGroup().GetMemberCount() != 1 {
+				t.Fatalf("group %d is %v", first+i, a)
+			}
+		}
+	}
 }
 
 func TestClosedGroupEndsWithItsHistory(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 
 // driver runs bob's actor one input at a time.
 type driver struct {
+	rows  actor.Rows
 	t     *testing.T
 	state *State
 	given uint64 // sessions
@@ -16,7 +17,7 @@ type driver struct {
 
 func newDriver(t *testing.T) *driver {
 	w := populatedWorld(t)
-	d := &driver{t: t, state: w.state("bob"), given: 9 << 32}
+	d := &driver{t: t, state: w.state("bob"), rows: w.rowsOf("bob"), given: 9 << 32}
 	d.state.devices.list[0].att = actor.Attachment{}
 	return d
 }
@@ -233,7 +234,7 @@ func TestUnlinkWaitsForSessions(t *testing.T) {
 			d.pull(5, live)
 			next, _, _ := d.attach(6)
 			answers := func(in actor.Input) (done, linked bool) {
-				for _, e := range d.state.Step(actor.Context{Now: 1_750_000_000_000}, in).Effects {
+				for _, e := range d.state.Step(actor.Context{Now: 1_750_000_000_000, Rows: d.rows}, in).Effects {
 					if to, ok := e.(actor.ToConn); ok {
 						a, _ := to.Msg.(*nodepb.Answer)
 						done = done || a.GetDone() != nil && a.GetRequest() == 77

@@ -82,6 +82,9 @@ func (u *State) readForRequest(ask *nodepb.Ask) {
 		u.readForUnlink(false)
 	case *nodepb.Ask_DeleteAccount, *nodepb.Ask_ManageUser:
 		u.readForUnlink(true)
+		if ask.GetDeleteAccount() != nil || ask.GetManageUser().GetDelete() {
+			u.joinedAhead = relationsOf(u).readJoined("")
+		}
 	}
 }
 

@@ -30,7 +30,7 @@ func waysToShutOut() map[string]*nodepb.Ask {
 
 // answer runs one input, and returns the last answer to a request that it causes, or nil.
 func (d *driver) answer(in actor.Input, unknownSessions bool) (answer *nodepb.Answer) {
-	ctx := actor.Context{Now: 1_750_000_000_000, Level: feature.Newest, UnknownSessions: unknownSessions}
+	ctx := actor.Context{Now: 1_750_000_000_000, Level: feature.Newest, UnknownSessions: unknownSessions, Rows: d.rows}
 	for _, e := range d.state.Step(ctx, in).Effects {
 		if to, ok := e.(actor.ToConn); ok {
 			if a, ok := to.Msg.(*nodepb.Answer); ok {
@@ -78,7 +78,7 @@ func TestNewLeaderLinksOnlyAFirstDevice(t *testing.T) {
 func TestShutOutWaitsForReplacedSession(t *testing.T) {
 	for name, ask := range waysToShutOut() {
 		h := newHome(t)
-		d := &driver{t: t, state: h.state("bob"), given: 9 << 32}
+		d := &driver{t: t, state: h.state("bob"), rows: h.rowsOf("bob"), given: 9 << 32}
 		for conn := uint64(5); conn <= 6; conn++ {
 			session, _, _ := d.attach(conn)
 			d.pull(conn, session)

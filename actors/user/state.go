@@ -50,6 +50,8 @@ type State struct {
 	rewrites   *dedup.Rewrites // nil until it is needed
 	lateTimers []*lateTimer
 	departure  *departure
+
+	joinedAhead *joinedPage // read by Prepare, for the first step only
 }
 
 func newState(id string, k *kind) *State {

@@ -3,7 +3,6 @@ package groups
 import (
 	"net/http"
 
-	"github.com/rookery-im/rookery/internal/domain/fault"
 	"github.com/rookery-im/rookery/internal/domain/feature"
 	"github.com/rookery-im/rookery/internal/domain/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -81,5 +80,5 @@ func actAsOwner(g *groupCall) *nodepb.Fault {
 		}
 		end = page.GetEnd()
 	}
-	return fault.New(fault.Unavailable, "", "role: the group's owner has just changed; try again")
+	return nil // the group refuses the call: its owner has just changed, or it is closed
 }

@@ -1,0 +1,85 @@
+package user
+
+import (
+	"slices"
+	"time"
+
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+)
+
+// The step that deletes an account leaves the groups on its list. Two sets of groups have no such bound, and are
+// left before: those of a bot that is in many, and the former groups, because a closed one keeps its readers.
+
+// A departure leaves so many groups in each step, with a pause that lets the outbox drain.
+const (
+	leaveAtOnce = 256
+	leavePause  = 200 * time.Millisecond
+)
+
+// departure is a deletion that waits until the account has left enough groups. If a change of leader
+// loses it, the request has no answer, and its caller repeats it.
+type departure struct {
+	ask    *nodepb.Ask
+	nextAt uint64
+
+	groups, former []string // yet to leave
+	formerAfter    string   // where the next list of former groups begins
+	formerListed   bool     // there is no next list
+}
+
+// depart leaves some groups, and reports whether one step can leave the rest. If not, the deletion is
+// tried again after a pause. A repeated request takes the place of the earlier one, and keeps its progress.
+func (f memberships) depart(ask *nodepb.Ask) bool {
+	u := f.u
+	if u.departure == nil {
+		u.departure = &departure{}
+	}
+	d := u.departure
+	d.ask, d.nextAt = ask, u.ctx.Now+millis(leavePause)
+
+	if u.inManyGroups() {
+		f.leaveListed(d)
+		return false
+	}
+	f.leaveFormer(d)
+	return d.formerListed && len(d.former) == 0
+}
+
+func (f memberships) leaveListed(d *departure) {
+	if len(d.groups) == 0 {
+		d.groups = f.rows.Keys()
+	}
+	n := min(len(d.groups), leaveAtOnce)
+	for _, id := range d.groups[:n] {
+		f.delete(id)
+	}
+	d.groups = d.groups[n:]
+}
+
+func (f memberships) leaveFormer(d *departure) {
+	if len(d.former) == 0 {
+		d.former, d.formerAfter = relationsOf(f.u).everJoined(d.formerAfter)
+		slices.Sort(d.former)
+		d.former = slices.DeleteFunc(slices.Compact(d.former), f.has)
+		d.formerListed = d.formerAfter == ""
+	}
+	n := min(len(d.former), leaveAtOnce)
+	for _, id := range d.former[:n] {
+		f.leave(id, f.u.account.GetCreated())
+	}
+	d.former = d.former[n:]
+}
+
+func (f memberships) departureDeadline() uint64 {
+	if f.u.departure == nil {
+		return 0
+	}
+	return f.u.departure.nextAt
+}
+
+func (f memberships) continueDeparture(uint64) {
+	if u := f.u; u.departure != nil && !u.ctx.OutboxFull {
+		u.summary.open()
+		accountsOf(u).delete(u.departure.ask)
+	}
+}
