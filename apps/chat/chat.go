@@ -54,6 +54,9 @@ func Run(ctx context.Context, args []string, in io.Reader, out, stderr io.Writer
 		return err
 	}
 	c := newConsole(in, out, stderr)
+	if o.changePassword && !c.interactive() {
+		return errors.New("--change-password needs a terminal, to ask before it logs out your other devices")
+	}
 	d := &loginFlow{console: c, state: st, given: o, password: o.password, invite: o.invite}
 	a, sdk, err := d.enter(ctx)
 	if err != nil {
@@ -119,7 +122,7 @@ func parse(args []string, getenv func(string) string, stderr io.Writer) (options
 	fs.StringVar(&o.server, "server", "", "address of the server (default: the last one, or "+defaultServer+")")
 	fs.StringVar(&o.user, "user", "", "name of the account (default: the last one)")
 	fs.BoolVar(&o.register, "register", false, "create the account if it does not exist")
-	fs.BoolVar(&o.changePassword, "change-password", false, "choose a new password, log out all other devices, and exit")
+	fs.BoolVar(&o.changePassword, "change-password", false, "choose a new password, log out all other devices, which erases their chats, and exit")
 	fs.StringVar(&o.state, "state", "", "directory for logins and scrollback (default: $XDG_STATE_HOME/rookery/chat)")
 	fs.StringVar(&o.passwordFile, "password-file", "", "file whose first line is the password")
 	fs.StringVar(&o.tokenFile, "token-file", "", "file whose first line is the token of a device that is linked already")

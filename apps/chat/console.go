@@ -72,7 +72,7 @@ func (c *console) yes(ctx context.Context, question string, offered bool) (bool,
 		choices = " [Y/n]"
 	}
 	s, err := c.ask(ctx, question+choices, "")
-	return s == "" && offered || strings.HasPrefix(strings.ToLower(s), "y"), err
+	return s == "" && offered || strings.EqualFold(s, "y") || strings.EqualFold(s, "yes"), err
 }
 
 // secret asks without an echo.

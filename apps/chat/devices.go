@@ -9,8 +9,8 @@ import (
 	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
-// openReplacing opens the client. If the user is at the limit of devices, it makes room
-// and says so. A failed Open has closed its store, so each attempt opens one.
+// openReplacing opens the client. If the user is at the limit of devices, it asks
+// before it makes room. A failed Open has closed its store, so each attempt opens one.
 func (d *loginFlow) openReplacing(ctx context.Context, a account, cfg client.Config) (*client.Client, error) {
 	var err error
 	if cfg.Store, err = client.OpenFileStore(a.store()); err != nil {
@@ -36,12 +36,12 @@ func (d *loginFlow) openReplacing(ctx context.Context, a account, cfg client.Con
 // errDeclined is returned if the user heeds a warning.
 var errDeclined = errors.New("nothing has changed")
 
-// confirm warns a user at a terminal, and asks whether to go on.
+// confirm warns the user, and asks whether to go on. Without a terminal, the answer is no.
 func (d *loginFlow) confirm(ctx context.Context, warning string) error {
-	if !d.console.interactive() {
-		return nil
-	}
 	d.say("%s", warning)
+	if !d.console.interactive() {
+		return fmt.Errorf("%w; to confirm, run rookery chat in a terminal", errDeclined)
+	}
 	yes, err := d.console.yes(ctx, "Go on?", false)
 	if err == nil && !yes {
 		return errDeclined
@@ -59,13 +59,12 @@ func lacksAccountKey(ctx context.Context, sdk *client.Client) bool {
 
 // changePassword prompts for a new password, and logs out the user's other devices.
 func (d *loginFlow) changePassword(ctx context.Context, a account, sdk *client.Client) error {
-	if !d.console.interactive() {
-		return errors.New("--change-password needs a terminal, to ask for the new password")
-	}
+	warning := "This logs out all your other devices, and each of them erases its chats."
 	if lacksAccountKey(ctx, sdk) {
-		if err := d.confirm(ctx, "This logs out all other devices, and this one is not approved. Without a recovery key, you lose your account key and their history."); err != nil {
-			return err
-		}
+		warning += " This device is not approved: without a recovery key, you lose your account key and their history."
+	}
+	if err := d.confirm(ctx, warning); err != nil {
+		return err
 	}
 	if d.password == "" {
 		if err := d.askPassword(ctx, a); err != nil {

@@ -17,6 +17,22 @@ import (
 // inputTimeout is how long a command waits for an answer or a password.
 const inputTimeout = 5 * time.Minute
 
+// confirm asks before a command that erases data. Without a terminal, the command needs --yes.
+// The cost completes the sentence "This ...".
+func (c *call) confirm(ctx context.Context, cost, question string) error {
+	if c.yes {
+		return nil
+	}
+	if c.terminal == nil {
+		return fmt.Errorf("this %s; confirm with --yes", cost)
+	}
+	fmt.Fprintf(c.prompt, "This %s.\n%s [y/N] ", cost, question)
+	if !c.agrees(ctx) {
+		return errors.New("nothing was changed")
+	}
+	return nil
+}
+
 // confirmRemoval asks an operator at a terminal before a removal that costs redundancy or data.
 func (c *call) confirmRemoval(ctx context.Context, name string) error {
 	if c.terminal == nil || c.yes {

@@ -67,21 +67,24 @@ Commands:
   user show ID [--json]      show an account and its devices, but no messages
   user password ID           set a new password, read from the terminal or standard input
        [--password-file F]   read it from a file instead
-  user unlink ID DEVICE      unlink a device
+  user unlink ID DEVICE      unlink a device, which then erases its chats
+       [--yes]               do not ask; a script needs it
   user ban|unban ID          end a user's sessions and refuse its logins, or allow them again
        [--until 7d|TIME]     end the ban by itself, after a duration or at a time with a zone
   user purge ID [--json]     ban a user, and remove its messages, reactions, status posts and files
        [--wait 10m]          how long to follow that; with 0, only start it
-       [--yes]               do not ask
+       [--yes]               do not ask; a script needs it
   user delete ID             delete an account and its waiting messages permanently
        [--media]             also delete all its uploads
+       [--yes]               do not ask; a script needs it
   actor top [--json]         show the busiest actors, shards and senders of all nodes
        [--for 5s]            how long to measure, 20s at most
        [--limit 10]          how many of each, 100 at most
   actor show ID [--json]     show where a user or group lives, what waits for it, and its last fault
   trace USER [--json]        print what happens to a user's connections and messages, without content
        [--for 1m]            for how long, 1h at most
-  group delete ID [--yes]    delete a group or channel and its history permanently
+  group delete ID            delete a group or channel and its history permanently
+       [--yes]               do not ask; a script needs it
   media delete ID            take a file down permanently, with every id of the same bytes
   media taken-down           print the list of takedowns, for --taken-down of restore and recover
   invite [--json]            print a link with which one person creates an account

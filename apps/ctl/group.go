@@ -2,7 +2,6 @@ package ctl
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 
@@ -14,11 +13,8 @@ func (c *call) deleteGroup(ctx context.Context, id string) error {
 	if err := ident.CheckGroup(id); err != nil {
 		return fmt.Errorf("%w: the group id %w", ErrUsage, err)
 	}
-	if c.terminal != nil && !c.yes {
-		fmt.Fprintf(c.prompt, "This permanently deletes %s and its history, for all its members.\nDelete %s? [y/N] ", id, id)
-		if !c.agrees(ctx) {
-			return errors.New("nothing was deleted")
-		}
+	if err := c.confirm(ctx, "permanently deletes "+id+" and its history, for all its members", "Delete "+id+"?"); err != nil {
+		return err
 	}
 
 	if err := c.send(ctx, http.MethodDelete, "/v1/groups/"+id, nil, nil); err != nil {

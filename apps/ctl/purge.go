@@ -12,11 +12,9 @@ import (
 
 // purgeUser runs `rookery ctl user purge`. It follows the purge for up to --wait.
 func (c *call) purgeUser(ctx context.Context, id, path string) error {
-	if c.terminal != nil && !c.yes {
-		fmt.Fprintf(c.prompt, "This bans %s, and permanently removes its messages, reactions, status posts and files.\nPurge %s? [y/N] ", id, id)
-		if !c.agrees(ctx) {
-			return errors.New("nothing was removed")
-		}
+	cost := "bans " + id + ", and permanently removes its messages, reactions, status posts and files"
+	if err := c.confirm(ctx, cost, "Purge "+id+"?"); err != nil {
+		return err
 	}
 	var p admin.Purge
 	if err := c.send(ctx, http.MethodPost, path, nil, &p); err != nil {

@@ -72,6 +72,13 @@ func (c *call) user(ctx context.Context, words []string) error {
 			return fmt.Errorf("%w: the device must be a number from `rookery ctl user show`", ErrUsage)
 		}
 		change.path, change.result = change.path+args[1], change.result+args[1]
+		if err := c.confirm(ctx, "logs out device "+args[1]+" of "+id+", which then erases its chats and keys", "Unlink it?"); err != nil {
+			return err
+		}
+	case "delete":
+		if err := c.confirm(ctx, "permanently deletes "+id+", whose devices then erase their chats and keys", "Delete "+id+"?"); err != nil {
+			return err
+		}
 	case "password":
 		password, err := c.newPassword(ctx, id)
 		if err != nil {

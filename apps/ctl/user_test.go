@@ -2,8 +2,12 @@ package ctl
 
 import (
 	"errors"
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 )
 
@@ -18,13 +22,36 @@ func TestUserArguments(t *testing.T) {
 			t.Errorf("%q: %v", args, err)
 		}
 	}
-	for _, args := range [][]string{{"delete", ".."}, {"unban", "--", "-x"}, {"unlink", "+49", "2"}} {
+	for _, args := range [][]string{{"delete", "..", "--yes"}, {"unban", "--", "-x"}, {"unlink", "+49", "2", "--yes"}} {
 		if _, err := f.call(t, append([]string{"user"}, args...)...); err != nil {
 			t.Errorf("%q: %v", args, err)
 		}
 	}
 	if want := []string{"/v1/users/user:..", "/v1/users/user:-x/ban", "/v1/users/user:+49/devices/2"}; !slices.Equal(f.asked, want) {
 		t.Errorf("asked %q, want %q", f.asked, want)
+	}
+}
+
+// No command erases chats unless the operator answers yes, or a script passes --yes.
+func TestErasingCommandsAsk(t *testing.T) {
+	for _, command := range []string{"user unlink bob 1", "user delete bob", "user purge bob --wait 0", "group delete g_1"} {
+		for _, c := range []struct {
+			flag     string
+			terminal io.Reader
+			erases   bool
+		}{{"", strings.NewReader("y\n"), true}, {"", strings.NewReader("\n"), false}, {"", nil, false}, {"--yes", nil, true}} {
+			var reached atomic.Bool
+			node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+				reached.Store(true)
+				_, _ = io.WriteString(w, "{}")
+			}))
+			args := strings.Fields("--admin " + node.URL + " " + command + " " + c.flag)
+			err := run(t.Context(), &call{out: io.Discard, prompt: io.Discard, terminal: c.terminal}, args)
+			if reached.Load() != c.erases || (err == nil) != c.erases {
+				t.Errorf("%s, %+v: %v", command, c, err)
+			}
+			node.Close()
+		}
 	}
 }
 

@@ -49,7 +49,7 @@ func TestTakedownsOutliveARestore(t *testing.T) {
 	backend.Exchange(204, "DELETE", "/v1/server/media/"+alice.UploadText("second"), "") // a file that the backup lacks
 	backend.Exchange(204, "DELETE", "/v1/server/media/"+gone[4], "")
 	backend.Exchange(204, "DELETE", "/v1/server/media/"+alice.UploadText("kept")+"?idOnly=true", "")
-	s.Ctl("user", "delete", "bob", "--media")
+	s.Ctl("user", "delete", "bob", "--media", "--yes")
 	alice.UploadText("first") // after its takedown, so it stays
 	s.Ctl(at("new", "backup", "--to")...)
 	s.Kill()

@@ -26,9 +26,13 @@ func TestChatDevices(t *testing.T) {
 	chat := func(name, pipe, flag string) *harness.Pane {
 		return x.Open(name, pipe+"ROOKERY_PASSWORD='correct horse' "+harness.ChatCommand(t, s, state, "--user", "bob", flag))
 	}
-	first := chat("first", "true | ", "--line")
+	chat("script", "yes | ", "--line").Shows(`left with 1`)
+	first := chat("first", "", "--line")
+	first.Answers(`Go on`, "y")
 	first.Shows(`had 10 devices`)
 	first.Shows(`waiting`)
+	first.Typed("/quit")
+	first.Key("Enter")
 	first.Shows(`left with 0`)
 
 	for i := range 6 {
@@ -40,6 +44,7 @@ func TestChatDevices(t *testing.T) {
 	second.Shows(`left with 0`)
 
 	third := chat("third", "", "--change-password")
+	third.Answers(`Go on`, "y")
 	third.Answers(`Choose a password`, "battery staple")
 	third.Answers(`Once more`, "battery staple")
 	third.Shows(`other devices are logged out`)

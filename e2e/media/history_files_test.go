@@ -44,7 +44,7 @@ func TestHistoryKeepsFiles(t *testing.T) {
 	as("alice").Say("bob", "CONTROL", `{"delete":{}}`, `"replyTo":"`+target+`"`)
 	s.Kill()
 	s.Restart()
-	s.Ctl("user", "delete", "dave")
+	s.Ctl("user", "delete", "dave", "--yes")
 	as("bob").Exchange(204, "DELETE", "/v1/conversations/alice/messages", "")
 	awaitGone(as("bob"), deleted) // it was held last, so the others would have expired
 

@@ -36,7 +36,7 @@ func TestTakedownInS3(t *testing.T) {
 	own, shared, kept := alice.UploadText("own"), alice.UploadText("shared"), bob.UploadText("shared")
 	alice.Say("bob", "IMAGE", `{"media":{"id":"`+own+`"}}`)
 	finish := beginUpload(s, tokens["alice/1"])
-	s.Ctl("user", "delete", "alice", "--media")
+	s.Ctl("user", "delete", "alice", "--media", "--yes")
 	if status := finish(); status != 403 {
 		t.Errorf("an upload that outlasts its account gets %d", status)
 	}

@@ -39,11 +39,11 @@ func TestVaultKeepsMedia(t *testing.T) {
 		t.Errorf("%v are missing, want the expired id", v.Missing)
 	}
 	carol.Exchange(204, "DELETE", "/v1/vault", "")
-	s.Ctl("user", "delete", "dave")
+	s.Ctl("user", "delete", "dave", "--yes")
 	s.AwaitMediaFiles(1)
 	carol.Expect(shared, []byte("shared"))
 
-	s.Ctl("user", "delete", "bob")
+	s.Ctl("user", "delete", "bob", "--yes")
 	s.MediaClient(s.People(1, "bob")["bob/2"]).Refused(404, "no vault", "GET", "/v1/vault", "")
 	s.AwaitMediaFiles(0)
 }

@@ -78,7 +78,7 @@ func TestContactListDecidesPresence(t *testing.T) {
 		s.ExpectStatus(204, method+" /v1/contacts/bob", alice, "")
 		watcher.ExpectPresence(method == "PUT")
 	}
-	s.Ctl("user", "delete", "bob")
+	s.Ctl("user", "delete", "bob", "--yes")
 	bob = s.CreateUser("bob")
 	if got := fmt.Sprint(s.ExpectStatus(200, "GET /v1/contacts", alice, "")["contacts"]); got != "[]" {
 		t.Errorf("contacts: %s", got)

@@ -83,7 +83,7 @@ func TestNextOwnerIsAStranger(t *testing.T) {
 	alice.Write(harness.SendText(1, harness.NewID(), "bob", "last words"))
 	last := bob.Expect("deliver").Deliver
 
-	s.Ctl("user", "delete", "alice")
+	s.Ctl("user", "delete", "alice", "--yes")
 	token := s.People(1, "alice")["alice/2"]
 	s.ExpectStatus(200, "PATCH /v1/users/alice", token, contactsOnly)
 	alice = s.Listener(token)
@@ -187,10 +187,10 @@ func TestOperatorHelpsUsers(t *testing.T) {
 	}
 	a.ExpectStatus(401, "POST /v1/devices", "", harness.Credentials("Marta", harness.Password))
 	second := a.ExpectLogin("Marta", "a new password", "Marta")
-	b.Ctl("user", "unlink", "Marta", "1")
-	b.CtlFails("no such device", "user", "unlink", "Marta", "1")
+	b.Ctl("user", "unlink", "Marta", "1", "--yes")
+	b.CtlFails("no such device", "user", "unlink", "Marta", "1", "--yes")
 	a.ExpectStatus(401, "GET /v1/devices", token, "")
-	b.Ctl("user", "delete", "Marta")
+	b.Ctl("user", "delete", "Marta", "--yes")
 	a.ExpectStatus(401, "GET /v1/devices", second, "")
 	b.CtlFails("no such user", "user", "show", "Marta")
 }

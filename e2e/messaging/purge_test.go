@@ -99,7 +99,7 @@ func testPurge(t *testing.T, history string) {
 	}
 
 	// Five messages, five reactions, the post and the file. A repeat adds nothing.
-	if out := s.CtlOutput("user", "purge", "mallory"); !strings.Contains(out, "was purged: 12 removed") {
+	if out := s.CtlOutput("user", "purge", "mallory", "--yes"); !strings.Contains(out, "was purged: 12 removed") {
 		t.Errorf("ctl user purge: %s", out)
 	}
 	expect := func(reader harness.Backend, path string, stays, deletions int) {

@@ -33,7 +33,7 @@ func TestCaseTwins(t *testing.T) {
 	ines := s.ExpectLogin("iNES", "password of Ines", "Ines")
 	s.ExpectStatus(201, "POST /v1/tokens", "", `{"user":"ines","device":1,"password":"password of Ines"}`)
 	s.ExpectLogin("..", "password of ..", "..")
-	s.Ctl("user", "delete", "..")
+	s.Ctl("user", "delete", "..", "--yes")
 	for _, user := range []string{".", "..", "märta"} {
 		s.ExpectStatus(400, "POST /v1/users", "", harness.Credentials(user, harness.Password))
 	}

@@ -40,13 +40,13 @@ func (w *walk) reports(t *testing.T) {
 	second := report(201, tokens["bob/1"], large+`eA=="}]}`)
 	report(413, tokens["bob/1"], large+`eHg="}]}`)
 	report(400, tokens["bob/1"], body)
-	s.Ctl("user", "unlink", "alice", "2")
+	s.Ctl("user", "unlink", "alice", "2", "--yes")
 	s.Ctl("user", "ban", "bob")
 	for _, token := range []string{tokens["alice/2"], tokens["bob/1"], key} {
 		report(401, token, `{"user":"carol"}`)
 	}
 	w.Ask(t, 401, "GET /v1/server/reports", tokens["alice/1"], "")
-	s.Ctl("user", "delete", "alice")
+	s.Ctl("user", "delete", "alice", "--yes")
 	w.Ask(t, 204, "DELETE /v1/server/users/bob", key, "")
 	s.Kill()
 	s.Restart()

@@ -68,7 +68,7 @@ func TestQuarantineFromRestoreToDeletion(t *testing.T) {
 		}
 		return nil
 	})
-	s.Ctl("user", "delete", "bob")
+	s.Ctl("user", "delete", "bob", "--yes")
 	harness.Eventually(t, "the status says that the deletion was no cure", func() error {
 		if out := s.CtlOutput("status"); !strings.Contains(out, "it fails even after its deletion") {
 			return errors.New(out)

@@ -127,7 +127,7 @@ func TestOperatorDeletesGroup(t *testing.T) {
 	alice.REST.Base = s.URL("/v1")
 	for _, body := range []string{`{"type":"GROUP"}`, `{"type":"CHANNEL"}`} {
 		group := fmt.Sprint(alice.Call(201, "POST /groups", body, "Idempotency-Key: "+harness.NewID())["group"])
-		s.CtlOutput("group", "delete", group)
+		s.CtlOutput("group", "delete", group, "--yes")
 		alice.Call(404, "GET /groups/"+group, "")
 		harness.Eventually(t, "the audit log names the group", func() error {
 			if out := s.CtlOutput("audit"); !strings.Contains(out, group) {

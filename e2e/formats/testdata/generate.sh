@@ -126,7 +126,7 @@ trade() { # the prefix of three new users
 	call "$buyer" POST /reports "{\"user\":\"$1-spammer\",\"reason\":\"$1-checked\",\"messages\":[
 		{\"id\":\"01935b3e-6f2c-7a4e-9d1b-000000000006\",\"payload\":\"c3BhbQ==\"},
 		{\"id\":\"01935b3e-6f2c-7a4e-9d1b-000000000006\",\"payload\":\"Zm9yZ2Vk\"}]}" >/dev/null
-	"$binary" ctl --admin "$work/admin.sock" user purge "$1-spammer" >/dev/null
+	"$binary" ctl --admin "$work/admin.sock" user purge --yes "$1-spammer" >/dev/null
 }
 crowd() { # the prefix of a new user
 	local token
@@ -149,7 +149,7 @@ prank() { # the prefix of three new users
 	group=$(call "$keeper" POST /groups "{\"name\":\"Pranked\",\"members\":[\"$1-prankster\",\"$1-witness\"]}" | jq -r .group)
 	timer "$keeper" "$group" 1 86400
 	timer "$prankster" "$group" 2 3600
-	"$binary" ctl --admin "$work/admin.sock" user purge "$1-prankster" >/dev/null
+	"$binary" ctl --admin "$work/admin.sock" user purge --yes "$1-prankster" >/dev/null
 }
 abandon() { # the prefix of a new user
 	local leaver type group
