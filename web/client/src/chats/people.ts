@@ -167,7 +167,11 @@ class People {
       const known = this.store.get(user);
       if (hasCode(error, "permission_denied")) {
         this.#refused.set(user, Date.now());
-        return known ?? { user };
+        if (known?.fetchedAt !== 0) return known ?? { user };
+        // A server that forbids look-ups refuses a deleted account like any stranger, so an outdated copy must go.
+        person = { user, owner: known.owner };
+        await this.#keep(person);
+        return person;
       }
       if (!hasCode(error, "not_found", "invalid_argument")) throw error;
       person = { user, missing: true };
