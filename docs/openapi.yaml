@@ -3430,7 +3430,7 @@ paths:
       tags: [server]
       operationId: serverPutGroupKey
       summary: Find a group by your own key, or create it
-      description: Calls for one key make one group. A group that exists is not changed.
+      description: Calls for one key make one group. A group that exists is not changed. In a new one, `whoMayAdd` is `ADMINS` by default.
       security: [{ apiKey: [] }]
       requestBody:
         required: true
@@ -3491,7 +3491,7 @@ paths:
       operationId: serverCreateGroup
       summary: Create a group for an owner
       description: |
-        As `POST /v1/groups`, but blocks keep no member out.
+        As `POST /v1/groups`, but blocks keep no member out, and `whoMayAdd` is `ADMINS` by default.
       security: [{ apiKey: [] }]
       parameters:
         - { name: Idempotency-Key, in: header, description: "Any text. A later call with the same owner and key returns the same group.", schema: { type: string, minLength: 1, maxLength: 256, format: max-256-bytes } }
@@ -3742,6 +3742,7 @@ paths:
       tags: [server]
       operationId: serverRemoveMember
       summary: Remove a member, or the owner
+      description: In a closed group, this ends the member's access to the history.
       security: [{ apiKey: [] }]
       parameters:
         - { name: ban, in: query, description: "Also bans the user, who need not be a member. With 4,096 bans, the call gets 409.", schema: { type: boolean, default: false } }
@@ -4714,7 +4715,7 @@ components:
         expiresAt: { type: string, format: date-time }
     GroupDescription: { type: string, maxLength: 2048, format: max-2048-bytes }
     GroupIcon: { type: string, maxLength: 256, format: max-256-bytes, description: "Any text. A media id must exist, and then does not expire." }
-    Who: { type: string, enum: [EVERYONE, ADMINS], description: "`ADMINS` includes the owner. A new group has `EVERYONE`." }
+    Who: { type: string, enum: [EVERYONE, ADMINS], description: "`ADMINS` includes the owner. A new group has `EVERYONE`, but `whoMayAdd` is `ADMINS` if a backend creates it." }
     GroupBans:
       type: object
       required: [users]
@@ -4807,8 +4808,8 @@ components:
         pastVisible: { $ref: "#/components/schemas/PastVisible" }
         data: { $ref: "#/components/schemas/Data" }
         key: { type: string, description: "The application's key. Only for a backend." }
-        closed: { type: boolean, description: "Set once a backend has closed the group. A change then gets 409 with the reason `group_closed`." }
-        memberCount: { type: integer, minimum: 1 }
+        closed: { type: boolean, description: "Set once a backend has closed the group. A change then gets 409 with the reason `group_closed`, except a backend's removal of a member." }
+        memberCount: { type: integer, minimum: 0, description: Only a closed group can have none. }
         order: { $ref: "#/components/schemas/Number64", description: The order of the last message or event. }
         encrypted: { $ref: "#/components/schemas/Encrypted", description: Absent where `epoch` is. }
         epoch: { $ref: "#/components/schemas/Number64", description: "Rises when the members change and, in an encrypted group, when their devices or keys do. Absent for a channel." }

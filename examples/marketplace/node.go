@@ -36,7 +36,8 @@ func (n *node) start(ctx context.Context, webhook string, secret []byte) (api ro
 		return api, err
 	}
 	serve := exec.Command(n.binary, "serve", "--data", filepath.Join(n.dir, "data"), "--listen", n.address, "--admin", admin,
-		"--shards", "4", "--log-level", "error", "--history", "forever", "--registration", "closed", "--users-cannot", "create-groups",
+		"--shards", "4", "--log-level", "error", "--history", "forever", "--registration", "closed",
+		"--users-cannot", "start-chats,create-groups,look-up",
 		"--webhook-url", webhook, "--webhook-secret-file", secretFile, "--webhook-events", "message.accepted", "--webhook-users", bot)
 	serve.Stderr = os.Stderr
 	if err := serve.Start(); err != nil {

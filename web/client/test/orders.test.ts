@@ -1,5 +1,6 @@
 // The model of a chat, for the groups that a backend makes for its orders.
 import assert from "node:assert/strict";
+import { readFile } from "node:fs/promises";
 import { after, before, test, type TestContext } from "node:test";
 import { createApiKey, startNode, until } from "../../test/node.js";
 import { openChats, type Timeline } from "../src/chats/index.js";
@@ -219,4 +220,28 @@ test("an erased user is told so, and other devices drop the name and the message
     const { reason, message } = await until("the end", () => client.state.status === "closed" ? client.state.error : undefined);
     assert.deepEqual([reason, message], ["device_unlinked", "the account is deleted"]);
   }
+});
+
+test("with the guide's rules, a courier adds nobody, and cannot reach the customer after the delivery", async (t) => {
+  const guide = await readFile(new URL("../../../docs/developers/orders.md", import.meta.url), "utf8");
+  const shop = await startShop("--history", "24h", "--users-cannot", /--users-cannot (\S+)/.exec(guide)?.[1] ?? "");
+  const { server } = shop;
+  const { customer, courier, group, say } = await placeOrder(shop);
+  const phone = await logIn(t, shop, courier);
+  t.after(() => shop.node.stop());
+  await server.putUser("stranger");
+  await assert.rejects(phone.client.groups.add(group, "stranger"), { code: "permission_denied" });
+  await assert.rejects(phone.client.groups.invite(group), { code: "permission_denied" });
+
+  await say("my address");
+  await server.closeGroup(group);
+  const [timeline, profile] = [phone.timeline(group), phone.profile(customer)];
+  await until("the name", () => textsOf(timeline).length === 1 && profile.getSnapshot().name !== customer);
+  await assert.rejects(phone.client.send(customer, "hello again"), { reason: "start_chats" });
+
+  await server.deleteUser(customer, { purge: true });
+  await until("the erasure", () => textsOf(timeline).length === 0 && profile.getSnapshot().name === customer);
+  await until("the list of readers", async () => (await server.getGroup(group)).memberCount === 1);
+  await server.removeMember(group, courier);
+  await assert.rejects(phone.client.groups.get(group), { code: "permission_denied" });
 });

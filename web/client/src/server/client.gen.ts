@@ -283,7 +283,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Find a group by your own key, or create it. Calls for one key make one group. A group that exists is not changed. */
+  /** Find a group by your own key, or create it. Calls for one key make one group. A group that exists is not changed. In a new one, `whoMayAdd` is `ADMINS` by default. */
   putGroupKey(key: string, params: m.PutGroupKeyParams, options?: CallOptions): Promise<m.Group> {
     return this.call({
       method: "PUT",
@@ -305,7 +305,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Create a group for an owner. As `POST /v1/groups`, but blocks keep no member out. */
+  /** Create a group for an owner. As `POST /v1/groups`, but blocks keep no member out, and `whoMayAdd` is `ADMINS` by default. */
   createGroup(params: m.CreateGroupParams, options?: CallOptions): Promise<m.Group> {
     return this.call({
       method: "POST",
@@ -403,7 +403,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Remove a member, or the owner. */
+  /** Remove a member, or the owner. In a closed group, this ends the member's access to the history. */
   removeMember(group: string, user: string, params?: m.RemoveMemberParams, options?: CallOptions): Promise<void> {
     return this.call({
       method: "DELETE",

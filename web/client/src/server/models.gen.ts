@@ -92,7 +92,7 @@ export interface Message {
   payload?: Uint8Array;
 }
 
-/** `ADMINS` includes the owner. A new group has `EVERYONE`. */
+/** `ADMINS` includes the owner. A new group has `EVERYONE`, but `whoMayAdd` is `ADMINS` if a backend creates it. */
 export type Who = "EVERYONE" | "ADMINS";
 
 export type Role = "OWNER" | "ADMIN" | "MEMBER";
@@ -354,8 +354,9 @@ export interface Group {
   data?: Record<string, unknown>;
   /** The application's key. Only for a backend. */
   key?: string;
-  /** Set once a backend has closed the group. A change then gets 409 with the reason `group_closed`. */
+  /** Set once a backend has closed the group. A change then gets 409 with the reason `group_closed`, except a backend's removal of a member. */
   closed?: boolean;
+  /** Only a closed group can have none. */
   memberCount: number;
   /** The order of the last message or event. */
   order: bigint;

@@ -446,7 +446,7 @@ class ServerClient(BlockingTransport):
         members: list[str] | None = None,
         type: m.PutGroupKeyType | None = None,
     ) -> m.Group:
-        """Find a group by your own key, or create it. Calls for one key make one group. A group that exists is not changed.
+        """Find a group by your own key, or create it. Calls for one key make one group. A group that exists is not changed. In a new one, `whoMayAdd` is `ADMINS` by default.
 
         Args:
             icon: Any text. A media id must exist, and then does not expire.
@@ -486,7 +486,7 @@ class ServerClient(BlockingTransport):
         members: list[str] | None = None,
         type: m.CreateGroupType | None = None,
     ) -> m.Group:
-        """Create a group for an owner. As `POST /v1/groups`, but blocks keep no member out.
+        """Create a group for an owner. As `POST /v1/groups`, but blocks keep no member out, and `whoMayAdd` is `ADMINS` by default.
 
         Args:
             idempotency_key: Any text. A later call with the same owner and key returns the same group. By default it is random, which covers the client's own retries.
@@ -619,7 +619,7 @@ class ServerClient(BlockingTransport):
         *,
         ban: bool | None = None,
     ) -> None:
-        """Remove a member, or the owner.
+        """Remove a member, or the owner. In a closed group, this ends the member's access to the history.
 
         Args:
             ban: Also bans the user, who need not be a member. With 4,096 bans, the call gets 409.
@@ -1187,7 +1187,7 @@ class AsyncServerClient(AsyncTransport):
         members: list[str] | None = None,
         type: m.PutGroupKeyType | None = None,
     ) -> m.Group:
-        """Find a group by your own key, or create it. Calls for one key make one group. A group that exists is not changed.
+        """Find a group by your own key, or create it. Calls for one key make one group. A group that exists is not changed. In a new one, `whoMayAdd` is `ADMINS` by default.
 
         Args:
             icon: Any text. A media id must exist, and then does not expire.
@@ -1227,7 +1227,7 @@ class AsyncServerClient(AsyncTransport):
         members: list[str] | None = None,
         type: m.CreateGroupType | None = None,
     ) -> m.Group:
-        """Create a group for an owner. As `POST /v1/groups`, but blocks keep no member out.
+        """Create a group for an owner. As `POST /v1/groups`, but blocks keep no member out, and `whoMayAdd` is `ADMINS` by default.
 
         Args:
             idempotency_key: Any text. A later call with the same owner and key returns the same group. By default it is random, which covers the client's own retries.
@@ -1360,7 +1360,7 @@ class AsyncServerClient(AsyncTransport):
         *,
         ban: bool | None = None,
     ) -> None:
-        """Remove a member, or the owner.
+        """Remove a member, or the owner. In a closed group, this ends the member's access to the history.
 
         Args:
             ban: Also bans the user, who need not be a member. With 4,096 bans, the call gets 409.

@@ -114,7 +114,7 @@ class Message(Model):
 
 
 Who = Literal["EVERYONE", "ADMINS"]
-"""`ADMINS` includes the owner. A new group has `EVERYONE`."""
+"""`ADMINS` includes the owner. A new group has `EVERYONE`, but `whoMayAdd` is `ADMINS` if a backend creates it."""
 
 
 Role = Literal["OWNER", "ADMIN", "MEMBER"]
@@ -410,8 +410,9 @@ class Group(Model):
     key: str | None = None
     """The application's key. Only for a backend."""
     closed: bool = False
-    """Set once a backend has closed the group. A change then gets 409 with the reason `group_closed`."""
+    """Set once a backend has closed the group. A change then gets 409 with the reason `group_closed`, except a backend's removal of a member."""
     member_count: int
+    """Only a closed group can have none."""
     order: int
     """The order of the last message or event."""
     encrypted: bool = False
