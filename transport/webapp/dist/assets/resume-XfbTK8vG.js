@@ -1,1 +1,0 @@
-import{DeleteAccount as e}from"./account-BMioD7IB.js";import{jr as i,qn as r}from"./main-Rg2fS9rq.js";import{n,t}from"./provider-CJKkklz-.js";async function a(a){let o=n();o?.attempt?.purpose===`delete`&&r(i(e,{issuerToken:(await t(a,o)).issuerToken}))}export{a as resume};
