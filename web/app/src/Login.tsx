@@ -53,17 +53,18 @@ export function Login({ enter }: { enter: Enter }) {
     if (!isUserId(user)) return setError(t("A username has up to 64 letters (A to Z), digits and + - _ . @, and does not start with g_."));
     setError("");
     setBusy(true);
+    let isCreated = false;
     try {
       if (registering) {
         await loadEncryption();
         await register({ url: appUrl, user, password, name: field("name").trim(), invite: invite || undefined, proof: plainCode(field("proof")) || undefined });
-        // The account exists now, even if the login fails.
-        setRegistering(false);
+        isCreated = true;
         noteCreated(user);
       }
       await linkDevice(enter, { user, password });
       if (link) navigate("");
     } catch (error) {
+      if (isCreated) setRegistering(false); // only the login is left to repeat
       if (error instanceof RookeryError && error.reason === "invite_required") setAsksFor("invite");
       if (error instanceof RookeryError && error.reason === "registration_refused") setAsksFor("proof");
       setError(explain(error, invite !== ""));
