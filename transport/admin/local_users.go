@@ -68,7 +68,7 @@ func (owner ownerLookup) try(bound net.Addr) error {
 func requireLocalToken(next http.Handler, bound net.Addr, data string, group *user.Group, log *slog.Logger) http.Handler {
 	const cause = "the node cannot identify the caller as root, its own user or a member of its own group"
 	token := adminkey.NewLocalToken(bound.String())
-	refusal := fmt.Errorf("%s; as one of those users, give `rookery ctl` --admin-token-file %q, or send that file's text as Authorization: Bearer",
+	refusal := fmt.Errorf("%s; use sudo or join that group; as one of those users, give `rookery ctl` --admin-token-file %q, or send that file's text as Authorization: Bearer",
 		cause, adminkey.LocalFile(data))
 
 	if err := adminkey.WriteLocalToken(data, token); err != nil {
