@@ -782,6 +782,7 @@ paths:
                 "on": { type: boolean }
                 id: { $ref: "#/components/schemas/MessageId" }
                 draft: { type: string, description: "The whole text so far of the message `id`, at most 32 KiB." }
+                knownDevice: { $ref: "#/components/schemas/DeviceId", description: "A device that the recipient has or had. A later owner of the name gets nothing." }
             example: { conversation: { user: bob }, "on": true }
       responses:
         "204": { description: "Taken, whether or not anyone gets it." }
@@ -4562,6 +4563,7 @@ components:
         push: { type: string, enum: [NONE, NORMAL, URGENT] }
         epoch: { $ref: "#/components/schemas/SendEpoch" }
         timer: { $ref: "#/components/schemas/SendTimer" }
+        knownDevice: { $ref: "#/components/schemas/DeviceId", description: "A device that the recipient has or had. If the name has a later owner, the send gets 404. Not for groups." }
     Sent:
       type: object
       required: [id, conversation, order, time]
@@ -4648,6 +4650,7 @@ components:
         replyTo: { $ref: "#/components/schemas/MessageId" }
         removedBy: { type: string, description: "In a `delete` that the server has made: the user who removed the message, or `*` for the backend." }
         expires: { $ref: "#/components/schemas/Number64", description: "In a mailbox: the end of the sender's `ttl`, in the form of `time`." }
+        firstDevice: { type: integer, minimum: 2, description: "In a direct message from device 0, if the sender's name has had an earlier owner: this owner's first device." }
         mentions: { type: array, maxItems: 64, items: { type: string }, description: "User ids, or `*key` if the message has passed the hook or the rules only as a key." }
         payload: { $ref: "#/components/schemas/Bytes", description: "This device's own payload, if the sender gave one per device." }
     Receipt:

@@ -58,6 +58,11 @@ func (cs *conversations) meet(peer string, generation uint32, adds bool) {
 	}
 }
 
+// isFormerOwnersDevice reports whether a device number was given to a former owner of this user's name.
+func (u *State) isFormerOwnersDevice(device uint32) bool {
+	return device != 0 && device <= u.account.GetGeneration()
+}
+
 // formerOrder is the last order of a message from a former owner of the peer's name.
 func (c *conv) formerOrder() uint64 {
 	if c.generation == 0 {

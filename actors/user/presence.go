@@ -84,6 +84,9 @@ func (pr presence) noteContact(peer string, before bool) {
 }
 
 func (pr presence) typing(m *nodepb.Typing) {
+	if pr.u.isFormerOwnersDevice(m.GetKnownDevice()) {
+		return
+	}
 	pr.forwardEphemeral(m.GetOrigin(), func() actor.Ephemeral {
 		return actor.Ephemeral{Msg: &nodepb.Notice{From: m.GetOrigin(), To: pr.u.id, On: m.GetOn(), Id: m.GetId(), Draft: m.GetDraft()}}
 	})

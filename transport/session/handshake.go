@@ -214,7 +214,7 @@ func (h *handshake) attached(s *session, m *nodepb.Attached) {
 	h.g.output.write(s, &clientpb.ServerFrame{Ref: s.ref, Body: &clientpb.ServerFrame_Welcome{Welcome: &clientpb.Welcome{
 		User: s.user, Device: s.device, Session: strconv.FormatUint(s.number, 10), Heartbeat: durationpb.New(s.heartbeat),
 		Limits: h.cfg.Limits.proto(), Time: m.GetTime(), Node: h.cfg.Node, History: h.g.history(), Cannot: h.g.rules.checker.Cannot(),
-		KeepsOrder: h.level() >= keepOrderLevel, TimeToLive: durationpb.New(h.g.ttl()),
+		KeepsOrder: h.level() >= keepOrderLevel, TimeToLive: durationpb.New(h.g.ttl()), ChecksKnownDevice: true,
 	}}})
 	h.g.delivery.pull(s)
 	h.g.releaseHeld(s)

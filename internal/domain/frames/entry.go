@@ -66,7 +66,16 @@ func deliver(e *storepb.Entry, device uint32) *clientpb.Deliver {
 		Mentions:     m.GetMentions(),
 		RemovedBy:    m.GetRemovedBy(),
 		Expires:      endOfTTL(e),
+		FirstDevice:  firstDevice(m),
 	}
+}
+
+// firstDevice returns Deliver.first_device. A generation is the last device number of the name's earlier owners.
+func firstDevice(m *storepb.Message) uint32 {
+	if m.GetDevice() != 0 || m.GetGeneration() == 0 {
+		return 0
+	}
+	return m.GetGeneration() + 1
 }
 
 // endOfTTL returns Deliver.expires. The low 16 bits of a time are a counter.

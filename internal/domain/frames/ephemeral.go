@@ -13,7 +13,7 @@ import (
 // NewTyping validates typing apart from its conversation, and converts it into the input for the
 // recipient's actor.
 func NewTyping(m *clientpb.Typing, path string) (*nodepb.Typing, *nodepb.Fault) {
-	out := &nodepb.Typing{On: m.GetOn() || m.GetDraft() != ""}
+	out := &nodepb.Typing{On: m.GetOn() || m.GetDraft() != "", KnownDevice: m.GetKnownDevice()}
 	if m.GetId() == "" && m.GetDraft() == "" {
 		return out, nil
 	}

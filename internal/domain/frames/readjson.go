@@ -265,6 +265,10 @@ func (d *Decoder) readSendJSON(m *members, s *clientpb.Send) {
 		case "epoch":
 			m.once(&seen, 32)
 			s.Epoch = m.number()
+		case "knownDevice":
+			m.once(&seen, 64)
+			v := m.number()
+			s.KnownDevice, m.slow = uint32(v), m.slow || v > math.MaxUint32
 		default:
 			m.slow = true
 		}

@@ -56,6 +56,9 @@ func NewSend(s *clientpb.Send, path string) (*nodepb.Send, *nodepb.Fault) {
 	if out.Epoch = s.GetEpoch(); out.GetEpoch() != 0 && !IsGroup(to) {
 		return nil, invalid(path+"epoch", "only a message to a group has one")
 	}
+	if out.KnownDevice = s.GetKnownDevice(); out.GetKnownDevice() != 0 && IsGroup(to) {
+		return nil, invalid(path+"knownDevice", "only a message to a user has one")
+	}
 	if out.GetEpoch() != 0 {
 		out.Timer = s.Timer
 	}

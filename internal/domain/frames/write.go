@@ -92,6 +92,7 @@ const (
 	deliverOrder, deliverTime, deliverKind                  = 5, 6, 7
 	deliverReplyTo, deliverPayload                          = 8, 9
 	deliverMentions, deliverRemovedBy, deliverExpires       = 10, 11, 12
+	deliverFirstDevice                                      = 13
 
 	receiptSeq, receiptConversation, receiptBy        = 1, 2, 3
 	receiptDelivered, receiptRead, receiptUndelivered = 4, 5, 6
@@ -126,7 +127,8 @@ func appendDeliver(dst []byte, e *storepb.Entry, device uint32) []byte {
 	body := sizeVarint(seq) + sizeBytes(textLen(m.GetId())) +
 		oneTag + protowire.SizeBytes(from) + sizePeer(m.GetPeer()) +
 		sizeVarint(m.GetOrder()) + sizeVarint(m.GetTime()) + sizeVarint(uint64(m.GetKind())) +
-		sizeBytes(textLen(m.GetReplyTo())) + sizeBytes(len(payload)) + sizeBytes(len(m.GetRemovedBy())) + sizeVarint(expires)
+		sizeBytes(textLen(m.GetReplyTo())) + sizeBytes(len(payload)) + sizeBytes(len(m.GetRemovedBy())) +
+		sizeVarint(expires) + sizeVarint(uint64(firstDevice(m)))
 	for _, user := range m.GetMentions() {
 		body += oneTag + protowire.SizeBytes(len(user))
 	}
@@ -150,7 +152,8 @@ func appendDeliver(dst []byte, e *storepb.Entry, device uint32) []byte {
 		dst = append(appendHead(dst, deliverMentions, len(user)), user...)
 	}
 	dst = appendString(dst, deliverRemovedBy, m.GetRemovedBy())
-	return appendVarint(dst, deliverExpires, expires)
+	dst = appendVarint(dst, deliverExpires, expires)
+	return appendVarint(dst, deliverFirstDevice, uint64(firstDevice(m)))
 }
 
 func appendReceipt(dst []byte, seq uint64, r *storepb.Receipt) []byte {

@@ -76,6 +76,7 @@ func TestAppendEntryAgrees(t *testing.T) {
 		for range v.IntN(3) {
 			m := e.GetMessage()
 			m.Mentions, m.RemovedBy = append(m.Mentions, v.user()), v.user()
+			m.Device, m.Generation = m.GetDevice()%2, uint32(len(m.GetRemovedBy()))
 		}
 		if v.IntN(2) == 0 {
 			r := &storepb.Receipt{Peer: v.user(), By: v.user(), Delivered: v.number(), Read: v.number()}

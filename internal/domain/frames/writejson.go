@@ -169,6 +169,7 @@ func appendDeliverJSON(dst []byte, e *storepb.Entry, device uint32) ([]byte, boo
 	o.texts("mentions", m.GetMentions())
 	o.text("removedBy", m.GetRemovedBy())
 	o.uint64("expires", endOfTTL(e))
+	o.uint32("firstDevice", firstDevice(m))
 	return o.end(), true
 }
 

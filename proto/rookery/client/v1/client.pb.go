@@ -1039,7 +1039,11 @@ type Send struct {
 	Mentions []string `protobuf:"bytes,12,rep,name=mentions,proto3" json:"mentions,omitempty"`
 	// keep_order makes a devices_mismatch retryable, so that later sends wait for
 	// this id. Set it only if the welcome has keeps_order.
-	KeepOrder     bool `protobuf:"varint,13,opt,name=keep_order,json=keepOrder,proto3" json:"keep_order,omitempty"`
+	KeepOrder bool `protobuf:"varint,13,opt,name=keep_order,json=keepOrder,proto3" json:"keep_order,omitempty"`
+	// known_device pins a direct message to an account: it is a device that the
+	// recipient has or had. If the name has a later owner, the send is refused with
+	// not_found. Set it only if the welcome has checks_known_device.
+	KnownDevice   uint32 `protobuf:"varint,14,opt,name=known_device,json=knownDevice,proto3" json:"known_device,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1163,6 +1167,13 @@ func (x *Send) GetKeepOrder() bool {
 		return x.KeepOrder
 	}
 	return false
+}
+
+func (x *Send) GetKnownDevice() uint32 {
+	if x != nil {
+		return x.KnownDevice
+	}
+	return 0
 }
 
 // DevicePayload is the payload for one device.
@@ -1332,7 +1343,9 @@ type Typing struct {
 	// id is the UUID of the message that is being written.
 	Id string `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`
 	// draft is that message's whole text so far. It needs id, and is never stored.
-	Draft         string `protobuf:"bytes,4,opt,name=draft,proto3" json:"draft,omitempty"`
+	Draft string `protobuf:"bytes,4,opt,name=draft,proto3" json:"draft,omitempty"`
+	// known_device is as in Send. A later owner of the name gets nothing.
+	KnownDevice   uint32 `protobuf:"varint,5,opt,name=known_device,json=knownDevice,proto3" json:"known_device,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1393,6 +1406,13 @@ func (x *Typing) GetDraft() string {
 		return x.Draft
 	}
 	return ""
+}
+
+func (x *Typing) GetKnownDevice() uint32 {
+	if x != nil {
+		return x.KnownDevice
+	}
+	return 0
 }
 
 // Watch replaces the set of users whose presence this connection follows.
@@ -1562,9 +1582,11 @@ type Welcome struct {
 	// keeps_order is set if a send may have keep_order.
 	KeepsOrder bool `protobuf:"varint,10,opt,name=keeps_order,json=keepsOrder,proto3" json:"keeps_order,omitempty"`
 	// time_to_live is how long the server lets a message wait.
-	TimeToLive    *durationpb.Duration `protobuf:"bytes,11,opt,name=time_to_live,json=timeToLive,proto3" json:"time_to_live,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	TimeToLive *durationpb.Duration `protobuf:"bytes,11,opt,name=time_to_live,json=timeToLive,proto3" json:"time_to_live,omitempty"`
+	// checks_known_device is set if a send and typing may have known_device.
+	ChecksKnownDevice bool `protobuf:"varint,12,opt,name=checks_known_device,json=checksKnownDevice,proto3" json:"checks_known_device,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *Welcome) Reset() {
@@ -1672,6 +1694,13 @@ func (x *Welcome) GetTimeToLive() *durationpb.Duration {
 		return x.TimeToLive
 	}
 	return nil
+}
+
+func (x *Welcome) GetChecksKnownDevice() bool {
+	if x != nil {
+		return x.ChecksKnownDevice
+	}
+	return false
 }
 
 // Rate is a token bucket: a refill rate per second and a burst size.
@@ -1966,7 +1995,10 @@ type Deliver struct {
 	RemovedBy string `protobuf:"bytes,11,opt,name=removed_by,json=removedBy,proto3" json:"removed_by,omitempty"`
 	// expires is the end of the ttl that the sender has chosen, in the form of
 	// time. It is 0 if the message may wait for the server's time_to_live.
-	Expires       uint64 `protobuf:"varint,12,opt,name=expires,proto3" json:"expires,omitempty"`
+	Expires uint64 `protobuf:"varint,12,opt,name=expires,proto3" json:"expires,omitempty"`
+	// first_device tells the sender's account in a direct message from device 0.
+	// It is that account's lowest device number, or 0 for the name's first owner.
+	FirstDevice   uint32 `protobuf:"varint,13,opt,name=first_device,json=firstDevice,proto3" json:"first_device,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2081,6 +2113,13 @@ func (x *Deliver) GetRemovedBy() string {
 func (x *Deliver) GetExpires() uint64 {
 	if x != nil {
 		return x.Expires
+	}
+	return 0
+}
+
+func (x *Deliver) GetFirstDevice() uint32 {
+	if x != nil {
+		return x.FirstDevice
 	}
 	return 0
 }
@@ -3853,7 +3892,7 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x16\n" +
 	"\x06client\x18\x02 \x01(\tR\x06client\x127\n" +
 	"\theartbeat\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\theartbeat\x12\x14\n" +
-	"\x05acked\x18\x04 \x01(\x04R\x05acked\"\x92\x04\n" +
+	"\x05acked\x18\x04 \x01(\x04R\x05acked\"\xb5\x04\n" +
 	"\x04Send\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12/\n" +
 	"\x02to\x18\x02 \x01(\v2\x1f.rookery.client.v1.ConversationR\x02to\x12+\n" +
@@ -3869,7 +3908,8 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\x05media\x18\v \x03(\tR\x05media\x12\x1a\n" +
 	"\bmentions\x18\f \x03(\tR\bmentions\x12\x1d\n" +
 	"\n" +
-	"keep_order\x18\r \x01(\bR\tkeepOrder\">\n" +
+	"keep_order\x18\r \x01(\bR\tkeepOrder\x12!\n" +
+	"\fknown_device\x18\x0e \x01(\rR\vknownDevice\">\n" +
 	"\x04Push\x12\x14\n" +
 	"\x10PUSH_UNSPECIFIED\x10\x00\x12\b\n" +
 	"\x04NONE\x10\x01\x12\n" +
@@ -3886,19 +3926,20 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\"a\n" +
 	"\x04Read\x12C\n" +
 	"\fconversation\x18\x01 \x01(\v2\x1f.rookery.client.v1.ConversationR\fconversation\x12\x14\n" +
-	"\x05order\x18\x02 \x01(\x04R\x05order\"\x83\x01\n" +
+	"\x05order\x18\x02 \x01(\x04R\x05order\"\xa6\x01\n" +
 	"\x06Typing\x12C\n" +
 	"\fconversation\x18\x01 \x01(\v2\x1f.rookery.client.v1.ConversationR\fconversation\x12\x0e\n" +
 	"\x02on\x18\x02 \x01(\bR\x02on\x12\x0e\n" +
 	"\x02id\x18\x03 \x01(\tR\x02id\x12\x14\n" +
-	"\x05draft\x18\x04 \x01(\tR\x05draft\"\x1d\n" +
+	"\x05draft\x18\x04 \x01(\tR\x05draft\x12!\n" +
+	"\fknown_device\x18\x05 \x01(\rR\vknownDevice\"\x1d\n" +
 	"\x05Watch\x12\x14\n" +
 	"\x05users\x18\x01 \x03(\tR\x05users\"e\n" +
 	"\bSignalTo\x12/\n" +
 	"\x02to\x18\x01 \x01(\v2\x1f.rookery.client.v1.ConversationR\x02to\x12\x14\n" +
 	"\x05bytes\x18\x02 \x01(\fR\x05bytes\x12\x12\n" +
 	"\x04wake\x18\x03 \x01(\bR\x04wake\"\x06\n" +
-	"\x04Ping\"\xf3\x02\n" +
+	"\x04Ping\"\xa3\x03\n" +
 	"\aWelcome\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\rR\x06device\x12\x18\n" +
@@ -3913,7 +3954,8 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	" \x01(\bR\n" +
 	"keepsOrder\x12;\n" +
 	"\ftime_to_live\x18\v \x01(\v2\x19.google.protobuf.DurationR\n" +
-	"timeToLive\";\n" +
+	"timeToLive\x12.\n" +
+	"\x13checks_known_device\x18\f \x01(\bR\x11checksKnownDevice\";\n" +
 	"\x04Rate\x12\x1d\n" +
 	"\n" +
 	"per_second\x18\x01 \x01(\x01R\tperSecond\x12\x14\n" +
@@ -3940,7 +3982,7 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\tduplicate\x18\x05 \x01(\bR\tduplicate\x12\x1d\n" +
 	"\apayload\x18\x06 \x01(\fH\x00R\apayload\x88\x01\x01B\n" +
 	"\n" +
-	"\b_payload\"\x80\x03\n" +
+	"\b_payload\"\xa3\x03\n" +
 	"\aDeliver\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12-\n" +
@@ -3955,7 +3997,8 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	" \x03(\tR\bmentions\x12\x1d\n" +
 	"\n" +
 	"removed_by\x18\v \x01(\tR\tremovedBy\x12\x18\n" +
-	"\aexpires\x18\f \x01(\x04R\aexpires\"1\n" +
+	"\aexpires\x18\f \x01(\x04R\aexpires\x12!\n" +
+	"\ffirst_device\x18\r \x01(\rR\vfirstDevice\"1\n" +
 	"\x05Range\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\x04R\x05first\x12\x12\n" +
 	"\x04last\x18\x02 \x01(\x04R\x04last\"\xf2\x01\n" +

@@ -522,6 +522,8 @@ type Send struct {
 	Mentions []string `protobuf:"bytes,29,rep,name=mentions,proto3" json:"mentions,omitempty"`
 	// From feature level 13 on; see rookery.client.v1.Send.
 	KeepOrder bool `protobuf:"varint,30,opt,name=keep_order,json=keepOrder,proto3" json:"keep_order,omitempty"`
+	// See rookery.client.v1.Send. A node of release 0.9 ignores it.
+	KnownDevice uint32 `protobuf:"varint,31,opt,name=known_device,json=knownDevice,proto3" json:"known_device,omitempty"`
 	// Set if the before-send hook has rewritten or refused it.
 	Rewrite       *v1.Rewrite `protobuf:"bytes,200,opt,name=rewrite,proto3" json:"rewrite,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -726,6 +728,13 @@ func (x *Send) GetKeepOrder() bool {
 	return false
 }
 
+func (x *Send) GetKnownDevice() uint32 {
+	if x != nil {
+		return x.KnownDevice
+	}
+	return 0
+}
+
 func (x *Send) GetRewrite() *v1.Rewrite {
 	if x != nil {
 		return x.Rewrite
@@ -803,6 +812,7 @@ type Typing struct {
 	// See rookery.client.v1.Typing.
 	Id            []byte `protobuf:"bytes,4,opt,name=id,proto3" json:"id,omitempty"`
 	Draft         string `protobuf:"bytes,5,opt,name=draft,proto3" json:"draft,omitempty"`
+	KnownDevice   uint32 `protobuf:"varint,6,opt,name=known_device,json=knownDevice,proto3" json:"known_device,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -870,6 +880,13 @@ func (x *Typing) GetDraft() string {
 		return x.Draft
 	}
 	return ""
+}
+
+func (x *Typing) GetKnownDevice() uint32 {
+	if x != nil {
+		return x.KnownDevice
+	}
+	return 0
 }
 
 // Signal is forwarded like Typing.
@@ -8689,7 +8706,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x03ref\x18\x02 \x01(\rR\x03ref\x12\x12\n" +
 	"\x04peer\x18\x03 \x01(\tR\x04peer\x12\x14\n" +
 	"\x05order\x18\x04 \x01(\x04R\x05order\x12\x18\n" +
-	"\awritten\x18\x05 \x01(\x04R\awritten\"\xb9\x05\n" +
+	"\awritten\x18\x05 \x01(\x04R\awritten\"\xdc\x05\n" +
 	"\x04Send\x12/\n" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\tR\x02to\x12\x10\n" +
@@ -8717,19 +8734,21 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x05media\x18\x1c \x03(\tR\x05media\x12\x1a\n" +
 	"\bmentions\x18\x1d \x03(\tR\bmentions\x12\x1d\n" +
 	"\n" +
-	"keep_order\x18\x1e \x01(\bR\tkeepOrder\x124\n" +
+	"keep_order\x18\x1e \x01(\bR\tkeepOrder\x12!\n" +
+	"\fknown_device\x18\x1f \x01(\rR\vknownDevice\x124\n" +
 	"\arewrite\x18\xc8\x01 \x01(\v2\x19.rookery.store.v1.RewriteR\arewriteB\b\n" +
 	"\x06_timer\"U\n" +
 	"\rTargetPayload\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\rR\x06device\x12\x18\n" +
-	"\apayload\x18\x03 \x01(\fR\apayload\"\x89\x01\n" +
+	"\apayload\x18\x03 \x01(\fR\apayload\"\xac\x01\n" +
 	"\x06Typing\x12/\n" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\x12\x0e\n" +
 	"\x02on\x18\x02 \x01(\bR\x02on\x12\x18\n" +
 	"\aaccount\x18\x03 \x01(\x04R\aaccount\x12\x0e\n" +
 	"\x02id\x18\x04 \x01(\fR\x02id\x12\x14\n" +
-	"\x05draft\x18\x05 \x01(\tR\x05draft\"c\n" +
+	"\x05draft\x18\x05 \x01(\tR\x05draft\x12!\n" +
+	"\fknown_device\x18\x06 \x01(\rR\vknownDevice\"c\n" +
 	"\x06Signal\x12/\n" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\x12\x14\n" +
 	"\x05bytes\x18\x02 \x01(\fR\x05bytes\x12\x12\n" +

@@ -448,6 +448,13 @@ func (m *Send) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		i--
 		dAtA[i] = 0xc2
 	}
+	if m.KnownDevice != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.KnownDevice))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xf8
+	}
 	if m.KeepOrder {
 		i--
 		if m.KeepOrder {
@@ -733,6 +740,11 @@ func (m *Typing) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.KnownDevice != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.KnownDevice))
+		i--
+		dAtA[i] = 0x30
 	}
 	if len(m.Draft) > 0 {
 		i -= len(m.Draft)
@@ -10983,6 +10995,9 @@ func (m *Send) SizeVT() (n int) {
 	if m.KeepOrder {
 		n += 3
 	}
+	if m.KnownDevice != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.KnownDevice))
+	}
 	if m.Rewrite != nil {
 		if size, ok := interface{}(m.Rewrite).(interface {
 			SizeVT() int
@@ -11041,6 +11056,9 @@ func (m *Typing) SizeVT() (n int) {
 	l = len(m.Draft)
 	if l > 0 {
 		n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
+	}
+	if m.KnownDevice != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.KnownDevice))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -16670,6 +16688,25 @@ func (m *Send) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.KeepOrder = bool(v != 0)
+		case 31:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field KnownDevice", wireType)
+			}
+			m.KnownDevice = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.KnownDevice |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		case 200:
 			if wireType != 2 {
 				return fmt.Errorf("proto: wrong wireType = %d for field Rewrite", wireType)
@@ -17042,6 +17079,25 @@ func (m *Typing) UnmarshalVT(dAtA []byte) error {
 			}
 			m.Draft = string(dAtA[iNdEx:postIndex])
 			iNdEx = postIndex
+		case 6:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field KnownDevice", wireType)
+			}
+			m.KnownDevice = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.KnownDevice |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -1595,7 +1595,7 @@ type Message struct {
 	RemovedControl []byte `protobuf:"bytes,30,opt,name=removed_control,json=removedControl,proto3" json:"removed_control,omitempty"`
 	// Only in a group's log: the media ids of the message that this notice removes.
 	RemovedMedia []string `protobuf:"bytes,31,rep,name=removed_media,json=removedMedia,proto3" json:"removed_media,omitempty"`
-	// generation of from, see AccountRow. It is set only in the copy of a message from
+	// generation of from, see AccountRow. It is set only in a direct message from
 	// device 0, which is the server API.
 	Generation    uint32 `protobuf:"varint,15,opt,name=generation,proto3" json:"generation,omitempty"`
 	unknownFields protoimpl.UnknownFields

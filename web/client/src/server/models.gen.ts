@@ -86,6 +86,8 @@ export interface Message {
   removedBy?: string;
   /** In a mailbox: the end of the sender's `ttl`, in the form of `time`. */
   expires?: bigint;
+  /** In a direct message from device 0, if the sender's name has had an earlier owner: this owner's first device. */
+  firstDevice?: number;
   /** User ids, or `*key` if the message has passed the hook or the rules only as a key. */
   mentions?: string[];
   /** This device's own payload, if the sender gave one per device. */

@@ -107,6 +107,8 @@ class Message(Model):
     """In a `delete` that the server has made: the user who removed the message, or `*` for the backend."""
     expires: int | None = None
     """In a mailbox: the end of the sender's `ttl`, in the form of `time`."""
+    first_device: int | None = None
+    """In a direct message from device 0, if the sender's name has had an earlier owner: this owner's first device."""
     mentions: list[str] = field(default_factory=list)
     """User ids, or `*key` if the message has passed the hook or the rules only as a key."""
     payload: bytes | None = field(default=None, repr=False)
