@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -47,10 +48,10 @@ func messageFrom(user string, seq uint64, text string) *clientpb.ServerFrame {
 }
 
 // startBot runs a bot until stop is called, which returns the result of Run.
-func startBot(t *testing.T, c *Client, handle Handler) (stop func() error) {
+func startBot(t *testing.T, c *Client, handle Handler, options ...RunOption) (stop func() error) {
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
-	go func() { ended <- c.Run(ctx, handle) }()
+	go func() { ended <- c.Run(ctx, handle, options...) }()
 	return func() error {
 		cancel()
 		return <-ended
@@ -150,7 +151,7 @@ func TestBotBounds(t *testing.T) {
 	}
 }
 
-// A failing handler is logged, repeated with the same reply id, and then set aside, after which its reply is not sent again. A displaced bot ends with an error.
+// A failing handler is logged and retried, and its reply is not sent again. A displaced bot ends with an error.
 func TestBotSurvivesItsHandler(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, log := newFakeServer(t), &notes{}
@@ -168,7 +169,7 @@ func TestBotSurvivesItsHandler(t *testing.T) {
 		conn.send(deliverFrame(1, "secret"))
 		const id = "a1bf45a1-6b8b-8310-b60f-80b5fb6868bf" // the other SDKs derive the same
 		drafts := 0
-		for sends := 0; sends < botAttempts; {
+		for sends := 0; sends == 0; {
 			f := conn.receive()
 			if f.GetTyping().GetId() == id {
 				drafts++
@@ -180,7 +181,7 @@ func TestBotSurvivesItsHandler(t *testing.T) {
 				conn.send(sentFrame(send.GetId()))
 			}
 		}
-		if got := log.settled(); strings.Count(got, "on purpose <nil>") < 3 || !strings.Contains(got, "set aside") {
+		if got := log.settled(); strings.Count(got, "on purpose <nil>") < 2 || !strings.Contains(got, "will be retried") {
 			t.Errorf("the log has %s", got)
 		}
 		conn.written()
@@ -296,7 +297,7 @@ func TestBotClosedByItsHandler(t *testing.T) {
 	})
 }
 
-// A handler that ignores its context is logged, and does not keep Run from returning.
+// A handler that ignores its context does not keep Run from returning.
 func TestBotLeavesAHungHandler(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, log := newFakeServer(t), &notes{}
@@ -306,10 +307,7 @@ func TestBotLeavesAHungHandler(t *testing.T) {
 		defer release()
 		stop := startBot(t, c, func(context.Context, *Incoming) error { <-hung.Done(); return nil })
 		s.greet().send(messageFrom("carol", 1, "hang"))
-		<-time.After(time.Minute)
-		if got := log.settled(); !strings.Contains(got, `for a minute, and holds up later messages" conversation=carol`) {
-			t.Errorf("the log has %s", got)
-		}
+		log.settled()
 
 		start := time.Now()
 		if err := stop(); err != nil || time.Since(start) > 3*time.Second {
@@ -369,34 +367,30 @@ func TestBotLeavesQuarantinedRepliesQueued(t *testing.T) {
 	})
 }
 
-// Only the server's word about the group ends the attempts, and only after a refusal.
-func TestBotDropsAMessageOfAFormerGroup(t *testing.T) {
-	const group = "g_aaaaaaaaaaaaaaaaaaaaaaaaaa"
-	refusal := &Error{Code: ErrPermissionDenied}
+// Only the final refusal of a reply ends the attempts, and only if the handler fails with it.
+func TestBotDropsAMessageWhoseReplyIsRefused(t *testing.T) {
 	for name, test := range map[string]struct {
-		failure         error
-		devices, status int
-		body            string
-		isDropped       bool
+		failure   func(refusal error) error
+		isDropped bool
 	}{
-		"closed":      {refusal, 200, 200, `{"closed":true}`, true},
-		"deleted":     {&Error{Code: ErrNotFound}, 200, 404, `{"code":"not_found"}`, true},
-		"removed":     {refusal, 200, 403, `{"code":"permission_denied"}`, true},
-		"open":        {refusal, 200, 200, `{}`, false},
-		"own failure": {errors.New("the database is down"), 200, 200, `{"closed":true}`, false},
-		"proxy":       {refusal, 404, 404, `{"code":"not_found"}`, false},
+		"the refusal":  {func(refusal error) error { return fmt.Errorf("answer: %w", refusal) }, true},
+		"own failure":  {func(error) error { return errors.New("the database is down") }, false},
+		"another call": {func(error) error { return &Error{Code: ErrNotFound} }, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s, log := newFakeServer(t), &notes{}
-			rest := fakeREST{
-				"GET /v1/devices":         func(string) (int, string) { return test.devices, "{}" },
-				"GET /v1/groups/" + group: func(string) (int, string) { return test.status, test.body },
+			c := connectTo(t, s, Config{Store: linked(t), Logger: log.logger()})
+			stop := startBot(t, c, func(ctx context.Context, m *Incoming) error {
+				_, err := m.Reply(ctx, "answer")
+				return test.failure(err)
+			})
+			conn := s.greet()
+			conn.send(deliverFrame(1, "question"))
+			send := conn.receive().GetSend()
+			if send.GetKnownDevice() != 0 {
+				t.Error("the reply has a field that this server does not know")
 			}
-			c := connectTo(t, s, Config{Store: linked(t), HTTPClient: &http.Client{Transport: rest}, Logger: log.logger()})
-			stop := startBot(t, c, func(context.Context, *Incoming) error { return test.failure })
-			frame := messageFrom("bob", 1, "where?")
-			frame.GetDeliver().Conversation = Conversation{Group: group}.proto()
-			s.greet().send(frame)
+			conn.send(&clientpb.ServerFrame{Body: &clientpb.ServerFrame_Error{Error: &clientpb.Error{Id: send.GetId(), Code: "permission_denied"}}})
 			if got := log.settled(); strings.Contains(got, "is dropped") != test.isDropped || strings.Contains(got, "has failed") == test.isDropped {
 				t.Errorf("%s: logged %q", name, got)
 			}
@@ -405,4 +399,66 @@ func TestBotDropsAMessageOfAFormerGroup(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A handler that ignores its timeout is retried, and cannot reply behind the retry.
+func TestBotRetriesAHandlerThatExceedsItsTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, seen, log := newFakeServer(t), &notes{}, &notes{}
+		c := connectTo(t, s, Config{Logger: log.logger()})
+		defer c.Close()
+		var calls atomic.Int64
+		stop := startBot(t, c, func(ctx context.Context, m *Incoming) error {
+			if calls.Add(1) == 1 {
+				<-time.After(15 * time.Second)
+				_, err := m.Reply(context.WithoutCancel(ctx), "late")
+				fmt.Fprint(seen, errors.Is(ctx.Err(), context.DeadlineExceeded), errors.Is(err, context.DeadlineExceeded))
+			} else {
+				fmt.Fprint(seen, m.Text(), " ")
+			}
+			return nil
+		}, WithTimeout(10*time.Second))
+		conn := s.greet()
+		conn.send(deliverFrame(1, "one"), deliverFrame(2, "two"))
+		if acked, got := conn.keepUnavailable(20), seen.settled(); acked != 2 || got != "one two true true" || !strings.Contains(log.settled(), "timeout of 10s") {
+			t.Errorf("acked %d, handled %q, and logged %s", acked, got, log.settled())
+		}
+		if err := stop(); err != nil {
+			t.Error(err)
+		}
+		if err := c.Run(t.Context(), nil, WithTimeout(0)); !errors.Is(err, ErrInvalidArgument) {
+			t.Errorf("without a timeout: %v", err)
+		}
+	})
+}
+
+// One user makes handlers hang in many groups, and floods the groups. That must take neither all handlers nor all lent events.
+func TestHungHandlersHoldUpNoOtherUser(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, seen := newFakeServer(t), &notes{}
+		c := connectTo(t, s, Config{Logger: (&notes{}).logger()})
+		defer c.Close()
+		stop := startBot(t, c, func(ctx context.Context, m *Incoming) error {
+			if m.From.User == "bob" {
+				<-ctx.Done()
+				return ctx.Err()
+			}
+			fmt.Fprint(seen, ".")
+			return nil
+		})
+		conn := s.greet()
+		for seq := uint64(1); seq <= 900; seq++ {
+			f := messageFrom(map[bool]string{true: "bob", false: "carol"}[seq <= 600], seq, fmt.Sprint(seq))
+			if seq <= 600 {
+				f.GetDeliver().Conversation = InGroup(fmt.Sprint("g_", seq%20)).proto()
+			}
+			conn.send(f)
+		}
+		if acked, got := conn.keepUnavailable(10), len(seen.settled()); acked != 900 || got != 300 {
+			t.Errorf("acked %d, and handled %d", acked, got)
+		}
+		if err := stop(); err != nil {
+			t.Error(err)
+		}
+	})
 }

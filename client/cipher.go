@@ -171,7 +171,7 @@ func (c *cipher) Seal(s *clientpb.Send, queuedAt time.Time) (*clientpb.Send, *cl
 		return wire, nil
 	}
 	wire := &clientpb.Send{Id: s.GetId(), To: s.GetTo(), Kind: clientpb.Kind(sealed.Kind), Payload: sealed.Payload, Ttl: s.GetTtl(), Push: s.GetPush(), Epoch: sealed.Epoch}
-	wire.Mentions, wire.Media, wire.ReplyTo = s.GetMentions(), s.GetMedia(), sealed.ReplyTo
+	wire.Mentions, wire.Media, wire.ReplyTo, wire.KnownDevice = s.GetMentions(), s.GetMedia(), sealed.ReplyTo, s.GetKnownDevice()
 	if sealed.Epoch != 0 {
 		wire.Timer = timerOf(s)
 	}
@@ -228,7 +228,7 @@ func (c *cipher) Receive(e core.Event) (core.Event, bool) {
 			Kind: int32(kind(e.GetKind())), ReplyTo: e.GetReplyTo(), Payload: e.GetPayload(), Order: e.GetOrder(),
 			Mentions: e.GetMentions(), RemovedBy: e.GetRemovedBy(), TimeMs: Time(e.GetTime()).Wall().UnixMilli(),
 		}
-		frame.Body = &clientpb.ServerFrame_Deliver{Deliver: &clientpb.Deliver{Seq: e.GetSeq(), Order: e.GetOrder(), Time: e.GetTime(), Expires: e.GetExpires()}}
+		frame.Body = &clientpb.ServerFrame_Deliver{Deliver: &clientpb.Deliver{Seq: e.GetSeq(), Order: e.GetOrder(), Time: e.GetTime(), Expires: e.GetExpires(), FirstDevice: e.GetFirstDevice()}}
 	case *clientpb.GroupEvent:
 		in = e2ee.Incoming{GroupEvent: true, Conversation: e2ee.Conversation{Group: e.GetGroup()}, Members: memberChange(e)}
 		frame.Body = &clientpb.ServerFrame_GroupEvent{GroupEvent: e}
@@ -321,7 +321,7 @@ func (c *cipher) Peek(i int) core.Event {
 	return &Message{
 		Seq: d.GetSeq(), ID: in.ID, From: Device(in.From), Conversation: Conversation(in.Conversation), Order: d.GetOrder(), Time: Time(d.GetTime()),
 		Kind: Kind(in.Kind), ReplyTo: in.ReplyTo, Payload: in.Payload, Protection: protection(item.Protection), Replaces: item.Replaces,
-		Mentions: in.Mentions, RemovedBy: in.RemovedBy, Expires: Time(d.GetExpires()),
+		Mentions: in.Mentions, RemovedBy: in.RemovedBy, Expires: Time(d.GetExpires()), FirstDevice: d.GetFirstDevice(),
 	}
 }
 

@@ -193,7 +193,7 @@ func eventOf(e core.Event) Event {
 		return &Message{
 			Seq: e.GetSeq(), ID: e.GetId(), From: deviceOf(e.GetFrom()), Conversation: conversation(e.GetConversation()),
 			Order: e.GetOrder(), Time: Time(e.GetTime()), Kind: kind(e.GetKind()), ReplyTo: e.GetReplyTo(), Payload: e.GetPayload(),
-			Mentions: e.GetMentions(), RemovedBy: e.GetRemovedBy(), Expires: Time(e.GetExpires()),
+			Mentions: e.GetMentions(), RemovedBy: e.GetRemovedBy(), Expires: Time(e.GetExpires()), FirstDevice: e.GetFirstDevice(),
 		}
 	case *clientpb.Receipt:
 		r := &Receipt{

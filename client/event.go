@@ -34,6 +34,8 @@ type Message struct {
 	RemovedBy string
 	// Expires is the end of the TTL that the sender has chosen, or 0. A message from the history has none.
 	Expires Time `json:",omitempty"`
+	// FirstDevice is set in a backend's direct message if the sender's name has had an earlier owner. It is this owner's first device.
+	FirstDevice uint32 `json:",omitempty"`
 }
 
 // Receipt is an Event: how far a conversation has been delivered and read. Both

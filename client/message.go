@@ -108,6 +108,8 @@ type Draft struct {
 	// SafetyNumber is that of the ReasonNoReadableDevice which has made this message wait. If the number is another
 	// one when the message is encrypted, the message fails with ReasonResetWhileWaiting.
 	SafetyNumber string
+
+	knownDevice uint32 // of a bot's reply; see Send.known_device
 }
 
 // DevicePayload is the payload for one device.

@@ -163,7 +163,7 @@ func TestBotObeysItsOwnTimer(t *testing.T) {
 	})
 
 	ann.say(client.With("bot"), "secret")
-	waittest.For(t, "the message is set aside with its timer", func() error {
+	waittest.For(t, "the message is stored with its timer", func() error {
 		records, err := cfg.Store.Load(t.Context())
 		for _, r := range records {
 			if strings.HasPrefix(r.Key, "bot/aside/") && strings.Contains(string(r.Value), `"timer":60`) {
@@ -172,6 +172,27 @@ func TestBotObeysItsOwnTimer(t *testing.T) {
 		}
 		return cmp.Or(err, errors.New("no record has the timer"))
 	})
+}
+
+// The cipher follows a name to its next owner's devices, so the server must refuse an encrypted reply too.
+func TestEncryptedReplyMissesTheNextOwner(t *testing.T) {
+	t.Parallel()
+	n := newNode(t)
+	account := n.person("ann")
+	ann := openSecure(t, account)
+	ann.status()
+	bot := openSecure(t, n.person("bot"))
+	bot.status()
+	ann.say(client.With("bot"), "question")
+	e, _ := bot.next()
+	question := &client.Incoming{Message: e.(*client.Message), Client: bot.Client}
+
+	must(t, ann.DeleteAccount(t.Context(), account.Password))
+	next := openSecure(t, n.person("ann"))
+	next.status()
+	if _, err := question.Reply(t.Context(), "answer"); !errors.Is(err, client.ErrNotFound) {
+		t.Errorf("the reply: %v", err)
+	}
 }
 
 // A bot needs the end of a message's TTL, whichever way the message takes.

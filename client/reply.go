@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -19,10 +20,10 @@ import (
 // Incoming is a message in one call of a bot's Handler.
 //
 // A reply's id is derived from the message and from the reply's place among those of the call.
-// So a handler that runs again does not send its replies twice, and gets Sent.Duplicate. If the
-// message was set aside meanwhile, that result has no order.
+// So a handler that runs again does not send its replies twice, and gets Sent.Duplicate, normally without an order.
 //
-// A reply does not wait for a conversation that stays unavailable. It stays queued, and returns without an order.
+// A direct reply goes only to the account that has sent the message, and never to a later owner of its name.
+// It does not wait for a full mailbox, or for a conversation that stays unavailable. It stays queued, and returns without an order.
 type Incoming struct {
 	*Message
 	// Client is the bot's client, for all other calls.
@@ -34,8 +35,9 @@ type Incoming struct {
 	drafts  atomic.Int64 // streamed replies that are not sent yet
 	leftOut []string     // the ids of the replies that earlier calls have sent
 	queued  sync.Map     // has the ids of this call's replies, except the refused ones
+	refused sync.Map     // has the causes of the final refusals among this call's replies
 
-	isBarred atomic.Bool // a reply was refused with ReasonEncrypted
+	timedOut atomic.Bool
 }
 
 // Text returns the text of a text message, and is empty for other kinds.
@@ -79,28 +81,26 @@ func (m *Incoming) NewReply() *Reply {
 	return &Reply{ID: uuid.UUID(sum[:16]).String(), to: m}
 }
 
-// isFinal reports whether a handler has failed with the refusal of a reply that no later attempt could send.
-func (m *Incoming) isFinal(failure error) bool {
-	refusal, ok := errors.AsType[*Error](failure)
-	return ok && refusal.Reason == ReasonEncrypted && m.isBarred.Load()
+// cause identifies an *Error that may have passed through the handler of another language.
+type cause struct {
+	code   Code
+	reason string
 }
 
-// isShutOut reports whether a handler has failed with a refusal, in a group that is closed, is gone
-// or no longer has the bot.
-func (m *Incoming) isShutOut(ctx context.Context, failure error) bool {
-	isGone := func(err error) bool { return errors.Is(err, ErrNotFound) || errors.Is(err, ErrPermissionDenied) }
-	refusal, ok := errors.AsType[*Error](failure)
-	isRefused := ok && (isGone(refusal) || refusal.Reason == ReasonGroupClosed)
-	if !isRefused || m.Conversation.Group == "" {
-		return false
+// isFinal reports whether a handler has failed with the refusal of a reply that no later attempt could send.
+func (m *Incoming) isFinal(failure error) (isRefused bool) {
+	if e, ok := errors.AsType[*Error](failure); ok {
+		_, isRefused = m.refused.Load(cause{e.Code, e.Reason})
 	}
-	ctx, cancel := context.WithTimeout(ctx, botPatience)
-	defer cancel()
-	if _, err := m.Client.Devices(ctx); err != nil { // a proxy without a server may answer every request with 404
-		return false
+	return isRefused
+}
+
+// knownDevice returns a device of the account to which a reply must go, or 0 in a group. A backend's message is from device 0.
+func (m *Incoming) knownDevice() uint32 {
+	if m.Conversation.Group != "" {
+		return 0
 	}
-	group, err := m.Client.Group(ctx, m.Conversation.Group)
-	return group.Closed || isGone(err)
+	return cmp.Or(m.From.Device, m.FirstDevice, 1)
 }
 
 // endDrafts withdraws the streamed replies that the handler has given up.
@@ -124,9 +124,14 @@ type Reply struct {
 func (r *Reply) Add(ctx context.Context, piece string) error {
 	c := r.to.Client
 	if limit := c.Status().Limits.Payload; limit > 0 && r.text.Len()+len(piece) > limit {
-		return fmt.Errorf("client: reply: %w: a text may have at most %d bytes", ErrPayloadTooLarge, limit)
+		refusal := &Error{Code: ErrPayloadTooLarge, Message: fmt.Sprintf("a text may have at most %d bytes", limit)}
+		r.noteRefusal(refusal)
+		return wrap("reply", refusal)
 	}
 	r.text.WriteString(piece)
+	if r.to.timedOut.Load() {
+		return wrap("reply", context.DeadlineExceeded)
+	}
 	if slices.Contains(r.to.leftOut, r.ID) {
 		return wrap("reply", ctx.Err())
 	}
@@ -136,7 +141,7 @@ func (r *Reply) Add(ctx context.Context, piece string) error {
 		r.to.drafts.Add(1)
 	}
 	if r.text.Len() <= draftBytes {
-		_ = c.Stream(ctx, r.to.Conversation, r.ID, r.text.String()) // Send reports any error that lasts
+		_ = c.stream(ctx, r.to.Conversation, r.ID, r.text.String(), r.to.knownDevice()) // Send reports any error that lasts
 	}
 	return wrap("reply", ctx.Err())
 }
@@ -174,19 +179,26 @@ func (r *Reply) SendDraft(ctx context.Context, d Draft) (Sent, error) {
 
 // StartSend is Client.StartSend for this reply. It sets the draft's ID and To.
 func (r *Reply) StartSend(ctx context.Context, d Draft) (*Sending, error) {
-	d.ID, d.To = r.ID, r.to.Conversation
+	d.ID, d.To, d.knownDevice = r.ID, r.to.Conversation, r.to.knownDevice()
+	if r.to.timedOut.Load() { // a later attempt may have replied since
+		return nil, wrap("send", context.DeadlineExceeded)
+	}
 	if slices.Contains(r.to.leftOut, r.ID) {
 		return nil, wrap("send", r.to.Client.translate(core.ErrDuplicate))
 	}
 	sending, err := r.to.Client.startSend(ctx, d, core.Queue{Reply: true})
-	if err == nil {
-		r.to.queued.Store(r.ID, true)
-		sending.refused = func(reason string) {
-			r.to.queued.Delete(r.ID)
-			if reason == ReasonEncrypted {
-				r.to.isBarred.Store(true)
-			}
-		}
+	if err != nil {
+		r.noteRefusal(err)
+		return nil, err
 	}
-	return sending, err
+	r.to.queued.Store(r.ID, true)
+	sending.refused = r.noteRefusal
+	return sending, nil
+}
+
+func (r *Reply) noteRefusal(err error) {
+	r.to.queued.Delete(r.ID)
+	if e, ok := errors.AsType[*Error](err); ok && !e.Retryable {
+		r.to.refused.Store(cause{e.Code, e.Reason}, true)
+	}
 }

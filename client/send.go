@@ -28,7 +28,7 @@ type Sending struct {
 
 	client  *Client
 	result  chan core.Result
-	refused func(reason string) // set for a bot's reply
+	refused func(error) // set for a bot's reply
 }
 
 // StartSend is the first half of Send: it stores the message, which fixes its place in the
@@ -71,7 +71,7 @@ func (s *Sending) decided(f core.Result) (Sent, error) {
 		return sentOf(f), nil
 	case f.Refusal != nil:
 		if s.refused != nil {
-			s.refused(f.Refusal.GetReason())
+			s.refused(errorOf(f.Refusal))
 		}
 		return Sent{}, fmt.Errorf("client: send: %w", errorOf(f.Refusal))
 	case errors.Is(f.Err, core.ErrStalled): // only a bot's reply
@@ -101,6 +101,7 @@ func (c *Client) queue(ctx context.Context, d Draft, in core.Queue, result chan 
 		return "", ErrNoEncryption
 	}
 	setSafetyNumber(s, d.SafetyNumber)
+	s.KnownDevice = d.knownDevice
 	in.Send, in.After = s, strings.ToLower(d.After)
 	e, err := c.request(ctx, request{in: in, result: result})
 	if err != nil {

@@ -20,6 +20,10 @@ const draftBytes = 32 << 10
 // In an encrypted conversation, and on a server without drafts, others see only that the user is typing.
 // Stream returns ErrOffline without a connection.
 func (c *Client) Stream(ctx context.Context, conv Conversation, id, text string) error {
+	return c.stream(ctx, conv, id, text, 0)
+}
+
+func (c *Client) stream(ctx context.Context, conv Conversation, id, text string, knownDevice uint32) error {
 	if err := conv.check("typing.conversation"); err != nil {
 		return wrap("stream", err)
 	}
@@ -47,5 +51,5 @@ func (c *Client) Stream(ctx context.Context, conv Conversation, id, text string)
 	if c.checkPlaintext(ctx, conv) != nil {
 		text = ""
 	}
-	return c.submit(ctx, "stream", core.Typing{Conversation: conv.proto(), On: true, ID: parsed.String(), Draft: text})
+	return c.submit(ctx, "stream", core.Typing{Conversation: conv.proto(), On: true, ID: parsed.String(), Draft: text, KnownDevice: knownDevice})
 }

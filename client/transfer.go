@@ -57,8 +57,7 @@ func (c *Client) transfer(ctx context.Context, try func(context.Context, *attemp
 			failures, backoff = 0, c.cfg.Backoff
 		}
 		wait, ok := temporary(err)
-		yields := failures >= 2*len(nodes) && !errors.Is(err, ErrRateLimited) && c.isCrowdedBot()
-		if !ok || yields || failures == transferRounds*len(nodes) {
+		if !ok || failures == transferRounds*len(nodes) {
 			return err
 		}
 		if (turn+1)%len(nodes) == 0 {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"reflect"
 	"sync"
+	"time"
 
 	"github.com/rookery-im/rookery/client"
 )
@@ -24,7 +25,11 @@ type stream struct {
 }
 
 // Run replaces the events with calls of the host's handler.
-func (s *session) Run(ctx context.Context) error {
+func (s *session) Run(ctx context.Context, timeout *time.Duration) error {
+	var options []client.RunOption
+	if timeout != nil {
+		options = append(options, client.WithTimeout(*timeout))
+	}
 	if s.isBot.Swap(true) {
 		return fmt.Errorf("%w: a client can run only once", client.ErrFailedPrecondition)
 	}
@@ -32,7 +37,7 @@ func (s *session) Run(ctx context.Context) error {
 	err := s.connect(ctx, client.OpenOrRegister)
 	if err == nil {
 		s.receiving.Wait()
-		err = s.client.Load().Run(ctx, s.handle)
+		err = s.client.Load().Run(ctx, s.handle, options...)
 	}
 
 	switch {
@@ -55,6 +60,8 @@ func (s *session) handle(ctx context.Context, m *client.Incoming) error {
 
 	var event client.Event = m.Message
 	item := appendInt([]byte(`{"handle":`), number)
+	deadline, _ := ctx.Deadline()
+	item = appendInt(append(item, `,"timeout":`...), time.Until(deadline).Milliseconds()+1)
 	if m.Quiet {
 		item = append(item, `,"quiet":true`...)
 	}
@@ -66,7 +73,7 @@ func (s *session) handle(ctx context.Context, m *client.Incoming) error {
 	case <-ctx.Done():
 	case <-s.ctx.Done():
 	}
-	s.Handled(number, "the run has ended", "", "")
+	s.Handled(number, "the handler is cancelled", "", "")
 	return <-a.outcome // the host's, if that came first
 }
 

@@ -4,7 +4,7 @@ SDKS ?= go typescript $(LANGUAGES)
 
 .PHONY: sdk-conformance
 sdk-conformance: build web/node_modules $(SDKS:%=sdk-%-build) ## one scenario against each of SDKS="go typescript python kotlin dart" (needs Node.js and Chromium)
-	cd web && SDKS='$(SDKS)' $(ONLY_LOOPBACK) node --import tsx --test --test-reporter=spec test/conformance/scenario.ts test/conformance/bots.ts test/conformance/defaults.ts
+	cd web && SDKS='$(SDKS)' $(ONLY_LOOPBACK) node --import tsx --test --test-reporter=spec test/conformance/scenario.ts test/conformance/bots.ts test/conformance/failures.ts test/conformance/defaults.ts
 
 .PHONY: sdk-go-build
 sdk-go-build:

@@ -282,7 +282,7 @@ calls:
   descriptor: {internal: true, doc: Returns a file descriptor that is readable while items wait., returns: int}
 
   # A bot. An SDK wraps these too. The number is that of a handle item.
-  run: {internal: true, doc: "Logs in or registers, and asks the host to handle messages until it is cancelled or the client stops."}
+  run: {internal: true, doc: "Logs in or registers, and asks the host to handle messages until it is cancelled or the client stops.", args: {timeout: "duration?; How long one call of the handler may take."}}
   handled: {internal: true, doc: Ends one call of the handler. An error makes it a failure., args: {number: int, error: string=, reason: string=; That of a Failure which the handler has passed on., code: string=; That of the same Failure.}}
   reply:
     internal: true

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 )
 
 // KeyBot begins the keys of the records that a bot keeps. The machine does not interpret them.
@@ -19,6 +21,25 @@ func (m *Machine) BotRecords() map[string][]byte { return maps.Clone(m.inbox.bot
 
 // TimeToLive returns how long the server lets a message wait, or 0 if no welcome has said that.
 func (m *Machine) TimeToLive() time.Duration { return m.conn.timeToLive }
+
+// excused counts a bot's messages for full mailboxes, if the outbox is at its limit. They must not stop the bot, which adds none to them.
+func (o *outbox) excused() (n int) {
+	if !o.inbox.lending || o.undecided < o.env.cfg.QueueLimit {
+		return 0
+	}
+	for _, l := range o.lanes {
+		if l.full {
+			n += len(l.list)
+		}
+	}
+	return n
+}
+
+// IsMailboxFull reports whether messages to a conversation wait because the recipient's mailbox is full.
+func (m *Machine) IsMailboxFull(c *clientpb.Conversation) bool {
+	l := m.outbox.lanes[laneKey(c)]
+	return l != nil && l.full && len(l.list) > 0
+}
 
 func (in *inbox) keepForBot(records []Record) {
 	for _, r := range records {

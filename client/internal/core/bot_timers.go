@@ -9,7 +9,7 @@ import (
 )
 
 // The server cannot see the timer of an encrypted direct chat. So the device notes the timer's
-// changes, for the messages that a bot sets aside.
+// changes, for the messages that a bot stores.
 
 const (
 	keyBotTimer = KeyBot + "timer/" // + user: JSON of []timerChange, oldest first

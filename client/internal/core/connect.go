@@ -86,6 +86,7 @@ type connection struct {
 	watch          []string
 	history        bool // the server keeps it
 	keepsOrder     bool // the server takes Send.keep_order
+	checksDevice   bool // the server takes Send.known_device
 	timeToLive     time.Duration
 	cannot         Rules
 }
@@ -153,6 +154,7 @@ func (c *connection) welcome(w *clientpb.Welcome) {
 	s.bucket = float64(w.GetLimits().GetSends().GetBurst())
 	c.limits, c.node, c.history = w.GetLimits(), w.GetNode(), w.GetHistory()
 	c.cannot, c.keepsOrder, c.timeToLive = rulesOf(w.GetCannot()), w.GetKeepsOrder(), w.GetTimeToLive().AsDuration()
+	c.checksDevice = w.GetChecksKnownDevice()
 	c.clock = &Clock{Local: c.env.now, Server: time.UnixMilli(int64(w.GetTime() >> 16))}
 	if c.auth.device.User != "" && c.auth.device.User != w.GetUser() {
 		c.stop(Unauthenticated, fmt.Errorf("the token belongs to %s, but the store belongs to %s", w.GetUser(), c.auth.device.User))

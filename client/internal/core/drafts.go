@@ -25,11 +25,14 @@ type drafts struct {
 }
 
 func (t Typing) frame() *clientpb.ClientFrame {
-	return &clientpb.ClientFrame{Body: &clientpb.ClientFrame_Typing{Typing: &clientpb.Typing{Conversation: t.Conversation, On: t.On, Id: t.ID, Draft: t.Draft}}}
+	return &clientpb.ClientFrame{Body: &clientpb.ClientFrame_Typing{Typing: &clientpb.Typing{Conversation: t.Conversation, On: t.On, Id: t.ID, Draft: t.Draft, KnownDevice: t.KnownDevice}}}
 }
 
 func (d *drafts) typing(in Typing) {
 	s := &d.conn.session
+	if !d.conn.checksDevice {
+		in.KnownDevice = 0
+	}
 	if !in.On {
 		s.drafts = slices.DeleteFunc(s.drafts, func(t Typing) bool { return laneKey(t.Conversation) == laneKey(in.Conversation) })
 	}

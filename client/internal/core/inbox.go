@@ -186,7 +186,7 @@ func (in *inbox) mustWait() bool {
 	if in.conn.state == stopped {
 		return in.lending // a handler could not answer any more
 	}
-	return len(in.lent) >= MaxLent || in.outbox.undecided > in.env.cfg.QueueLimit
+	return len(in.lent) >= MaxLent || in.outbox.undecided-in.outbox.excused() > in.env.cfg.QueueLimit
 }
 
 // explainsWait reports whether an event says why messages are not sent. It is never held back.

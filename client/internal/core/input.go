@@ -19,7 +19,7 @@ type Queue struct {
 	// After is the id of an earlier message. If that waits to report a refusal which concerns its conversation, Send gets the same.
 	After string
 	Call  uint64
-	// Reply marks a bot's reply. Its caller gets ErrStalled instead of waiting for a conversation that stays unavailable.
+	// Reply marks a bot's reply. Its caller gets ErrStalled instead of waiting for a full mailbox, or a conversation that stays unavailable.
 	Reply bool
 }
 
@@ -52,6 +52,7 @@ type (
 		Conversation *clientpb.Conversation
 		On           bool
 		ID, Draft    string
+		KnownDevice  uint32
 	}
 	Watch  struct{ Users []string }
 	Signal struct {

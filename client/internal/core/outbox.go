@@ -39,7 +39,8 @@ type lane struct {
 	tries    int
 	queued   bool // in outbox.runnable
 	sealing  bool // it waits for the cipher
-	stalled  bool // it was last held for a quarantine, or has long been unavailable
+	stalled  bool // it was last held for a quarantine or a full mailbox, or has long been unavailable
+	full     bool // the recipient's mailbox was full, and has taken nothing since
 	accepted bool // the last answer on this connection was "sent"
 	// ahead is set while the last message sent has a payload for each device. The next waits for an
 	// answer if the whole outbox has that many in flight. See pace.
@@ -76,14 +77,15 @@ func (o *outbox) queue(in Queue) {
 	if o.inbox.isHandling() { // the inbox slows the handler down instead; see mustWait
 		unsentLimit, totalLimit = unsentLimit+handlerRoom, totalLimit+handlerRoom
 	}
+	excused := o.excused()
 	switch {
 	case o.byID[in.Send.GetId()] != nil:
 		o.env.do(Queued{ID: in.Send.GetId(), Err: ErrDuplicate})
 		return
-	case o.undecided >= unsentLimit:
+	case o.undecided-excused >= unsentLimit:
 		o.env.do(Queued{ID: in.Send.GetId(), Err: ErrFull})
 		return
-	case len(o.byID)-o.own >= totalLimit:
+	case len(o.byID)-o.own-excused >= totalLimit:
 		o.env.do(Queued{ID: in.Send.GetId(), Err: ErrUnread})
 		return
 	}
@@ -247,6 +249,10 @@ func (o *outbox) transmit(l *lane, e *entry) {
 		e.encrypted = wire.GetKind() != e.send.GetKind() || !bytes.Equal(wire.GetPayload(), e.send.GetPayload())
 		o.env.do(Write{Sync: true}) // the step's flush stores the used keys, before the frame leaves
 	}
+	if wire.GetKnownDevice() != 0 && !o.conn.checksDevice {
+		wire = proto.CloneOf(wire)
+		wire.KnownDevice = 0
+	}
 	o.pace(l, e, wire)
 	e.inFlight, e.tried, e.blocks = true, true, false
 	l.inFlight++
@@ -382,7 +388,8 @@ func (o *outbox) sendRefused(x *clientpb.Error) {
 
 // delay sets when a held lane resumes, and tells the application why.
 func (o *outbox) delay(l *lane, e *entry, x *clientpb.Error) {
-	l.stalled = x.GetReason() == "quarantined" || x.GetCode() == "unavailable" && l.tries >= stalledAfter
+	l.full = l.full || x.GetCode() == "mailbox_full"
+	l.stalled = l.full || x.GetReason() == "quarantined" || x.GetCode() == "unavailable" && l.tries >= stalledAfter
 	o.releaseReplies(l)
 
 	wait := time.Duration(x.GetRetryAfterMs()) * time.Millisecond
@@ -406,8 +413,7 @@ const stalledAfter = 6
 // ErrStalled answers the caller of a reply that stays queued for a stalled conversation.
 var ErrStalled = errors.New("the conversation stays unavailable")
 
-// releaseReplies ends the wait of a bot's handlers for a stalled conversation. After MaxLent further
-// events, they would hold up all others.
+// releaseReplies ends the wait of a bot's handlers for a stalled conversation, so that they are free for others.
 func (o *outbox) releaseReplies(l *lane) {
 	if !l.held || !l.stalled {
 		return
@@ -438,7 +444,7 @@ func (o *outbox) settle(e *entry, result *clientpb.ServerFrame) {
 		o.undecided--
 	}
 	if l.accepted = result.GetSent() != nil; l.accepted {
-		l.tries = 0
+		l.tries, l.full = 0, false
 	}
 	o.enqueue(l)
 	o.report(e, result)

@@ -44,12 +44,27 @@ RookeryConfig configOf(Json command) => RookeryConfig(
 
 Future<void> runBot(Json command) async {
   emit({'ok': Json()});
+  final downFile = command['downFile'] as String?;
+  final timeoutMs = command['timeoutMs'] as int?;
+  final timeout = timeoutMs == null ? null : Duration(milliseconds: timeoutMs);
+  var hasHung = false;
   try {
-    await RookeryClient.run(configOf(command), (message) async {
+    await RookeryClient.run(configOf(command), timeout: timeout, (
+      message,
+    ) async {
       final text = message.text;
       if (text == null) return;
+      if (downFile != null && File(downFile).existsSync()) {
+        throw StateError('the database is down');
+      }
       if (text == 'profile') await message.client.profile(message.sender.user);
       await show(message.client, message.event, null);
+      if (text == 'hang' && !hasHung) {
+        hasHung = true;
+        await message.cancellation.whenCancelled;
+        stderr.writeln('the handler is cancelled');
+        await Completer<void>().future;
+      }
       await message.reply(switch (text) {
         'stream' => ['echo', ': ', 'stream'],
         'empty' => <String>[],

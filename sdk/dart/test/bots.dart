@@ -28,7 +28,7 @@ void botTests(Node node) {
       final sent = await message.reply('re: ${message.text}');
       if (message.text != 'secret') return;
       duplicates.add(sent.duplicate);
-      throw StateError('on purpose');
+      if (duplicates.length < 3) throw StateError('on purpose');
     });
     await alice.sendText(bot, 'secret');
     await alice.sendText(bot, 'next');
@@ -36,7 +36,7 @@ void botTests(Node node) {
     expect(await nextText(alice), 're: secret');
     expect(await nextText(alice), 're: next');
     expect(duplicates.take(3).toList(), [false, true, true]);
-    for (final part in ['on purpose', 'bots.dart', 'set aside']) {
+    for (final part in ['on purpose', 'bots.dart', 'will be retried']) {
       expect('$log'.contains(part), true);
     }
     expect('$log'.contains('secret'), false);

@@ -10,6 +10,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/rookery-im/rookery/client"
@@ -18,7 +19,8 @@ import (
 type command struct {
 	Do                                             string
 	URL, User, Store, Password, TokenFile, StallOn string
-	To, Text, Path, Name, FailOn, ID               string
+	To, Text, Path, Name, FailOn, DownFile, ID     string
+	TimeoutMs                                      int
 	Members                                        []string
 	Encrypt, Encrypted, Issuer                     bool
 	AllowPlaintext, Photo, Discard                 bool
@@ -101,20 +103,36 @@ func (d *driver) runBot(ctx context.Context, cmd command) error {
 	if err := errors.Join(err, d.answer(object{}, err)); err != nil {
 		return err
 	}
+	var options []client.RunOption
+	if cmd.TimeoutMs != 0 {
+		options = append(options, client.WithTimeout(time.Duration(cmd.TimeoutMs)*time.Millisecond))
+	}
+	var hasHung atomic.Bool
 	return client.Run(ctx, cfg, func(ctx context.Context, m *client.Incoming) error {
 		if m.Text() == "" {
 			return nil
+		}
+		if _, err := os.Stat(cmd.DownFile); err == nil {
+			return errors.New("the database is down")
 		}
 		if m.Text() == "profile" {
 			if _, err := m.Client.Profile(ctx, m.From.User); err != nil {
 				return err
 			}
 		}
-		if err := errors.Join(d.show(ctx, m.Message), echo(ctx, m)); err != nil || m.Text() != cmd.FailOn {
+		if err := d.show(ctx, m.Message); err != nil {
+			return err
+		}
+		if m.Text() == "hang" && !hasHung.Swap(true) {
+			<-ctx.Done()
+			fmt.Fprintln(os.Stderr, "the handler is cancelled")
+			select {}
+		}
+		if err := echo(ctx, m); err != nil || m.Text() != cmd.FailOn {
 			return err
 		}
 		return errors.New("the handler fails on purpose")
-	})
+	}, options...)
 }
 
 func echo(ctx context.Context, m *client.Incoming) (err error) {

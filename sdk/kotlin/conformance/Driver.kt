@@ -11,17 +11,21 @@ import im.rookery.Message
 import im.rookery.Protection
 import im.rookery.RookeryException
 import im.rookery.Settled
+import im.rookery.asDuration
 import im.rookery.asJson
 import im.rookery.asList
 import im.rookery.asString
 import im.rookery.readJson
 import im.rookery.writeJson
+import kotlinx.coroutines.NonCancellable
 import kotlinx.coroutines.awaitCancellation
 import kotlinx.coroutines.cancelAndJoin
 import kotlinx.coroutines.coroutineScope
 import kotlinx.coroutines.flow.flowOf
 import kotlinx.coroutines.launch
+import kotlinx.coroutines.withContext
 import java.io.File
+import java.util.concurrent.atomic.AtomicBoolean
 import kotlin.time.Duration.Companion.seconds
 
 suspend fun main(): Unit = coroutineScope {
@@ -59,10 +63,17 @@ private fun configOf(options: JsonObject): Config = Config(
 
 private suspend fun runBot(options: JsonObject) {
     printLine("ok" to emptyMap<String, Any>())
-    Client.run(configOf(options)) { message ->
+    val hasHung = AtomicBoolean()
+    Client.run(configOf(options), timeout = options["timeoutMs"]?.let(::asDuration)) { message ->
         val text = message.text ?: return@run
+        check((options["downFile"] as String?)?.let(::File)?.exists() != true) { "the database is down" }
         if (text == "profile") message.client.profile(message.sender.user)
         handle(message.client, message.event, stallOn = null)
+        if (text == "hang" && !hasHung.getAndSet(true)) {
+            runCatching { awaitCancellation() }
+            System.err.println("the handler is cancelled")
+            withContext(NonCancellable) { awaitCancellation() }
+        }
         when (text) {
             "stream" -> message.reply(flowOf("echo", ": ", "stream"))
             "empty" -> message.reply(flowOf<String>())

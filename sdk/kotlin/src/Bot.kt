@@ -10,11 +10,13 @@ import kotlinx.coroutines.ensureActive
 import kotlinx.coroutines.isActive
 import kotlinx.coroutines.launch
 import kotlinx.coroutines.withContext
+import kotlinx.coroutines.withTimeout
 import java.util.concurrent.CountDownLatch
 import java.util.concurrent.TimeUnit
 import java.util.logging.Level
 import kotlin.coroutines.AbstractCoroutineContextElement
 import kotlin.coroutines.CoroutineContext
+import kotlin.time.Duration
 
 // The library takes two seconds at most for the running handlers, and two for closing.
 private const val SHUTDOWN_SECONDS = 10L
@@ -25,7 +27,7 @@ internal class InHandler(val client: Client, val stop: CompletableJob) : Abstrac
 }
 
 /** Calls a handler whenever the library asks. The library decides the order, the retries and the acks. */
-internal class Bot(private val client: Client, private val handler: MessageHandler) {
+internal class Bot(private val client: Client, private val timeout: Duration?, private val handler: MessageHandler) {
     private val session = client.session
     private val closed = CountDownLatch(1)
 
@@ -51,7 +53,7 @@ internal class Bot(private val client: Client, private val handler: MessageHandl
         try {
             client.use {
                 try {
-                    session.call("run", Fields(), stop = stop) {}
+                    session.call("run", Fields().with("timeout", timeout), stop = stop) {}
                 } catch (_: RookeryException.Closed) {
                     // The application has closed the client, which is a clean end.
                 } finally {
@@ -65,14 +67,16 @@ internal class Bot(private val client: Client, private val handler: MessageHandl
 
     private suspend fun attempt(item: JsonObject) {
         val number = asInt(item["handle"])
-        val error = runCatching { handler(IncomingMessage(client, asMessage(item["message"]), number)) }.exceptionOrNull()
+        val message = IncomingMessage(client, asMessage(item["message"]), number)
+        val error = runCatching { withTimeout(asDuration(item["timeout"])) { handler(message) } }.exceptionOrNull()
 
         // An expired withTimeout in the handler is a failure too. The end of the run is none.
         val interrupted = !currentCoroutineContext().isActive
-        val isLogged = !interrupted && "quiet" !in item
-        if (error != null && isLogged) log(Level.SEVERE, "the handler has thrown an exception", error)
         val failure = (error as? RookeryException)?.failure
-        val outcome = Fields().with("number", number).with("error", error?.javaClass?.name)
+        val isRefusal = failure != null && failure in message.refusals // the library logs it
+        val isLogged = !interrupted && !isRefusal && "quiet" !in item
+        if (error != null && isLogged) log(Level.SEVERE, "the handler has thrown an exception", error)
+        val outcome = Fields().with("number", number).with("error", if (isRefusal) error.toString() else error?.javaClass?.name)
         session.tell("handled", outcome.with("reason", failure?.reason).with("code", failure?.code))
     }
 }

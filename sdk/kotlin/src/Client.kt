@@ -6,6 +6,7 @@ import kotlinx.coroutines.flow.Flow
 import kotlinx.coroutines.flow.collect
 import kotlinx.coroutines.withContext
 import java.util.concurrent.atomic.AtomicBoolean
+import kotlin.time.Duration
 
 /**
  * Returns a token, or null if the user has signed out, which stops the client.
@@ -46,10 +47,13 @@ public class Client private constructor(override val session: Session) : Calls()
      * Does what [Client.run] does with this open client, and closes it. Other coroutines may make calls meanwhile, but get no events.
      * A method named `run` would hide the scope function.
      */
-    public suspend fun runBot(handler: MessageHandler) {
+    public suspend fun runBot(handler: MessageHandler): Unit = runBot(null, handler)
+
+    /** Is [runBot] with the [timeout] of [Client.run]. */
+    public suspend fun runBot(timeout: Duration?, handler: MessageHandler) {
         check(!isBot.getAndSet(true)) { "The client runs a bot already." }
         session.slot.stop(Failure("failed_precondition", "the client runs a bot, which takes all events"))
-        Bot(this, handler).run()
+        Bot(this, timeout, handler).run()
     }
 
     /**
@@ -88,7 +92,8 @@ public class Client private constructor(override val session: Session) : Calls()
 
         /**
          * Runs a bot. It waits for the server, logs in or registers, and calls [handler] for each readable message of another user.
-         * It handles up to 16 conversations at once, each in order. It sets a failing message aside, and retries it until it expires.
+         * It handles up to 16 conversations at once, each in order. It retries a failing message until it expires.
+         * After [timeout], 5 minutes by default, it cancels the handler's coroutine, and counts a failure.
          *
          * Ctrl-C, SIGTERM and cancellation give running handlers two seconds, and close the client. Unfinished messages come again.
          * It also returns after [close]. [open] describes [issuerToken] and [tokenSource].
@@ -99,16 +104,17 @@ public class Client private constructor(override val session: Session) : Calls()
             config: Config,
             issuerToken: TokenSource? = null,
             tokenSource: TokenSource? = null,
+            timeout: Duration? = null,
             handler: MessageHandler,
-        ): Unit = create(config, issuerToken, tokenSource).runBot(handler)
+        ): Unit = create(config, issuerToken, tokenSource).runBot(timeout, handler)
 
         /** Is [open] without a password. If the store has no device, [credentials] returns your backend's answer to linking one, as JSON text. */
         public suspend fun openLinked(config: Config, credentials: TokenSource): Client =
             create(config, null, null, credentials).apply { closeOnFailure { session.call("connect", Fields()) {} } }
 
         /** Is [run] with the [credentials] of [openLinked]. */
-        public suspend fun runLinked(config: Config, credentials: TokenSource, handler: MessageHandler): Unit =
-            create(config, null, null, credentials).runBot(handler)
+        public suspend fun runLinked(config: Config, credentials: TokenSource, timeout: Duration? = null, handler: MessageHandler): Unit =
+            create(config, null, null, credentials).runBot(timeout, handler)
 
         /** Creates the account of [config], with a display [name]. */
         public suspend fun register(config: Config, name: String = ""): Unit =

@@ -2,6 +2,7 @@ package im.rookery
 
 import kotlinx.coroutines.flow.Flow
 import kotlinx.coroutines.flow.asFlow
+import java.util.concurrent.CopyOnWriteArrayList
 import kotlin.time.Duration
 
 /**
@@ -17,6 +18,9 @@ public class IncomingMessage internal constructor(
     public val event: Message,
     private val attempt: Long,
 ) {
+    /** The failures of this call's replies. */
+    internal val refusals: MutableList<Failure> = CopyOnWriteArrayList()
+
     public val id: String get() = event.id
 
     public val sender: Device get() = event.sender
@@ -39,7 +43,7 @@ public class IncomingMessage internal constructor(
         media: List<String> = emptyList(),
     ): Sent {
         val args = args().with("content", content).with("replyTo", replyTo).with("ttl", ttl).with("push", push)
-        return client.session.call("reply", args.unlessEmpty("mentions", mentions).unlessEmpty("media", media), decode = ::asSent)
+        return finish("reply", args.unlessEmpty("mentions", mentions).unlessEmpty("media", media))
     }
 
     /** Sends a text to the conversation, and waits as [Client.send] does. */
@@ -56,7 +60,7 @@ public class IncomingMessage internal constructor(
     public suspend fun reply(pieces: Flow<String>): Sent {
         val reply = client.session.call("startReply", args(), decode = ::asInt)
         pieces.collect { client.session.call("addToReply", args().with("reply", reply).with("text", it)) {} }
-        return client.session.call("finishReply", args().with("reply", reply), decode = ::asSent)
+        return finish("finishReply", args().with("reply", reply))
     }
 
     /** Streams a text from [pieces] that may block. */
@@ -64,6 +68,13 @@ public class IncomingMessage internal constructor(
 
     /** Streams a text from [pieces] that may block. */
     public suspend fun reply(pieces: Sequence<String>): Sent = reply(pieces.asFlow())
+
+    private suspend fun finish(name: String, args: Fields): Sent = try {
+        client.session.call(name, args, decode = ::asSent)
+    } catch (e: RookeryException) {
+        refusals.add(e.failure)
+        throw e
+    }
 
     private fun args(): Fields = Fields().with("number", attempt)
 }

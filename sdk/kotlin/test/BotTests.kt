@@ -39,7 +39,7 @@ val botTests: Suite = Suite {
                 when (duplicates.size) {
                     1 -> throw IOException("on purpose")
                     2 -> withTimeout(1) { awaitCancellation() }
-                    else -> TODO("an Error")
+                    3 -> TODO("an Error")
                 }
             }
         }
@@ -47,7 +47,7 @@ val botTests: Suite = Suite {
 
         assertEquals(listOf("re: secret", "re: next"), List(2) { alice.next<Message>().text })
         assertEquals(listOf(false, true, true), duplicates.toList().take(3))
-        for (part in listOf("IOException: on purpose", "BotTests.kt", "set aside")) assertContains(log.toString(), part)
+        for (part in listOf("IOException: on purpose", "BotTests.kt", "will be retried")) assertContains(log.toString(), part)
         assertFalse("secret" in log)
     }
 

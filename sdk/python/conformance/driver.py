@@ -4,6 +4,7 @@ import asyncio
 import base64
 import json
 import sys
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -31,6 +32,8 @@ class Driver:
         read_token = Path(token_file).read_text if token_file else None
         self.stall_on = options.get("stallOn")
         self.fail_on = options.get("failOn")
+        self.down_file = options.get("downFile")
+        self.has_hung = False
         self.client = rookery.AsyncClient(
             options["url"],
             user=options["user"],
@@ -64,9 +67,17 @@ class Driver:
 
     async def echo(self, message: rookery.AsyncIncomingMessage) -> None:
         if text := message.text:
+            if self.down_file and await asyncio.to_thread(Path(self.down_file).exists):
+                raise RuntimeError("the database is down")
             if text == "profile":
                 await self.client.profile(message.sender.user)
             emit(describe(message))
+            if text == "hang" and not self.has_hung:
+                self.has_hung = True
+                with suppress(asyncio.CancelledError):
+                    await asyncio.Event().wait()
+                print("the handler is cancelled", file=sys.stderr, flush=True)
+                await asyncio.Event().wait()
             streams = {"stream": ["echo", ": ", text], "empty": []}
             await message.reply(streams.get(text, f"echo: {text}"))
             if text == self.fail_on:
@@ -108,7 +119,8 @@ async def main() -> None:
         if command["do"] == "run":
             emit({"ok": {}})
             driver = Driver(command)
-            return await driver.client.run(driver.echo)
+            timeout = command["timeoutMs"] / 1000 if "timeoutMs" in command else None
+            return await driver.client.run(driver.echo, timeout=timeout)
         try:
             driver = driver or Driver(command)
             emit({"ok": await driver.run(command)})

@@ -22,18 +22,35 @@ class BotTest(ClientTest):
             if message.text == "quit":
                 return bob.close()
             duplicates.append(message.reply(iter(["an", None, "swer"])).duplicate)
-            raise ValueError("on purpose")
+            if len(duplicates) < 3:
+                raise ValueError("on purpose")
+            return None
 
         self.tell_bob("secret", "quit", "later")
         bob, duplicates = rookery.Client(**self.options()), []
         with self.assertLogs("rookery", "WARNING") as log:
             bob.run(handle)
-        self.assertEqual(duplicates, [False] + [True] * max(3, len(duplicates) - 1))
+        self.assertEqual(duplicates, [False, True, True])
         self.assertEqual(take(self.alice).text, "answer")
-        self.assertRegex("".join(log.output), "(?s)ValueError: on purpose.*set aside")
+        self.assertRegex("".join(log.output), "(?s)ValueError: on purpose.*will be retried")
         self.assertEqual("".join(log.output).count("dropped as a duplicate"), len(duplicates) - 1)
         self.assertNotIn("secret", "".join(log.output))
         self.assertEqual(take(self.enter(rookery.Client(**self.options()))).text, "later")
+
+    def test_a_thread_that_exceeds_the_timeout_cannot_reply(self):
+        def handle(message):
+            messages.append(message)
+            if len(messages) == 1:
+                return released.wait(PATIENCE)
+            self.assertRaises(rookery.FailedPreconditionError, messages[0].reply, "late")
+            return bob.close()
+
+        self.tell_bob("hang")
+        bob, messages, released = rookery.Client(**self.options()), [], threading.Event()
+        self.addCleanup(released.set)
+        with self.assertLogs("rookery", "WARNING") as log:
+            bob.run(handle, timeout=2)
+        self.assertIn("timeout of 2s", "".join(log.output))
 
     def test_sigterm_ends_an_async_bot_and_keeps_the_unfinished_message(self):
         async def pieces():

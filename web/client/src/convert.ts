@@ -32,14 +32,15 @@ export function refusalOf(e: wire.Error): Problem {
   return problem(e.code, e.message, { reason: e.reason, retryable: e.retryable, retryAfterMs: e.retryAfterMs });
 }
 
-export function expiresOf(m: wire.Deliver | wire.Post): number {
-  return "expires" in m ? stampOf(m.expires).time : 0;
+/** Returns the fields that a channel's post never has. */
+export function mailboxFieldsOf(m: wire.Deliver | wire.Post): { expires?: number; firstDevice?: number } {
+  return "expires" in m ? present({ expires: stampOf(m.expires).time, firstDevice: m.firstDevice }) : {};
 }
 
 export function incomingOf(m: wire.Deliver | wire.Post): IncomingEvent {
   const conversation = "group" in m ? m.group : conversationOf(m.conversation);
   const content = decodeContent(m.kind, m.payload, m.replyTo);
-  const optional = present({ replyTo: m.replyTo, mentions: m.mentions, removedBy: m.removedBy, expires: expiresOf(m) });
+  const optional = present({ replyTo: m.replyTo, mentions: m.mentions, removedBy: m.removedBy, ...mailboxFieldsOf(m) });
   return {
     type: "message",
     message: { id: m.id, conversation, from: deviceOf(m.from), order: Number(m.order), ...stampOf(m.time), ...optional, content },

@@ -17,7 +17,7 @@ export class Drafts {
   readonly #user: string;
   readonly #pause = new Timer();
   /** The latest unsent text of each message, by id. The messages take turns. */
-  readonly #unsent = new Map<string, { conversation: Conversation; text: string; plain?: boolean }>();
+  readonly #unsent = new Map<string, { conversation: Conversation; text: string; knownDevice?: number; plain?: boolean }>();
   /** The latest received draft of each message, while its conversation is looked up. */
   readonly #unchecked = new Map<string, string>();
   /** The senders and ids of the latest messages. */
@@ -33,11 +33,11 @@ export class Drafts {
     this.#context.session?.send({ case: "typing", value: { conversation: wireConversation(conversation), on } }, () => undefined);
   }
 
-  async send(conversation: Conversation, id: string, text: string): Promise<void> {
+  async send(conversation: Conversation, id: string, text: string, knownDevice?: number): Promise<void> {
     const waiting = this.#unsent.get(id);
     if (waiting?.conversation === conversation) return void (waiting.text = text);
     if (!this.#context.session || this.#finished.has(`${this.#user} ${id}`) || this.#unsent.size >= mostKept) return;
-    const draft = { conversation, text };
+    const draft = { conversation, text, knownDevice };
     this.#unsent.set(id, draft);
     const { cipher, guard } = this.#context;
     const asked = cipher ? cipher.run({ op: "lookupDraft", conversation: peerOf(conversation), id }) : guard?.check(conversation).then(() => undefined);
@@ -79,10 +79,11 @@ export class Drafts {
   #sendNext(): void {
     const next = [...this.#unsent].find(([, { plain }]) => plain !== undefined);
     if (this.#pause.pending || !next) return;
-    const [id, { conversation, text, plain }] = next;
+    const [id, { conversation, text, knownDevice, plain }] = next;
     this.#unsent.delete(id);
     this.#pause.set(pauseMs, () => this.#sendNext());
     if (!plain || utf8(text).length > draftBytes) return this.typing(conversation, true);
-    this.#context.session?.send({ case: "typing", value: { conversation: wireConversation(conversation), on: true, id, draft: text } }, () => undefined);
+    const { session } = this.#context;
+    session?.send({ case: "typing", value: { conversation: wireConversation(conversation), on: true, id, draft: text, ...(session.checksKnownDevice && { knownDevice }) } }, () => undefined);
   }
 }

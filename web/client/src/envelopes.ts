@@ -3,7 +3,7 @@
 import { create } from "@bufbuild/protobuf";
 import { base64Decode, base64Encode } from "@bufbuild/protobuf/wire";
 import { decodeContent, present, utf8 } from "./content.js";
-import { conversationOf, deviceOf, expiresOf, millisOf, stampOf } from "./convert.js";
+import { conversationOf, deviceOf, mailboxFieldsOf, millisOf, stampOf } from "./convert.js";
 import { Kind, Send_Push, SendSchema, type Deliver, type Post, type Send } from "./gen/rookery/client/v1/client_pb.js";
 import { isGroup } from "./ids.js";
 import type { Incoming, MemberChange, Notice, Opened, Peer, Plaintext, Ready, Sealed } from "./machine.js";
@@ -27,10 +27,10 @@ export function plaintextOf({ id, to, kind, replyTo, payload, mentions, ttl }: S
 export function sealedSend(send: Send, { encrypted, kind, payload, payloads = [], replyTo, silent, epoch: named }: Sealed): Send {
   const epoch = BigInt(named ?? 0);
   if (!encrypted) return epoch ? { ...send, epoch } : send;
-  const { id, to, ttl, push, media, mentions } = send;
+  const { id, to, ttl, push, media, mentions, knownDevice } = send;
   const content = epoch && send.kind === Kind.CONTROL ? decodeContent(send.kind, send.payload, send.replyTo) : undefined;
   return create(SendSchema, {
-    ...{ id, to, ttl, media, mentions, epoch, kind, replyTo, payload: bytesOf(payload), push: silent ? Send_Push.NONE : push },
+    ...{ id, to, ttl, media, mentions, knownDevice, epoch, kind, replyTo, payload: bytesOf(payload), push: silent ? Send_Push.NONE : push },
     timer: content?.type === "timer" ? content.seconds : undefined,
     payloads: payloads.map((p) => ({ ...p, payload: bytesOf(p.payload) })),
   });
@@ -39,7 +39,7 @@ export function sealedSend(send: Send, { encrypted, kind, payload, payloads = []
 export function messageEntry(m: Deliver | Post): Incoming {
   const { id, from, kind, replyTo, payload, order, time, mentions } = m;
   const conversation = peerOf("group" in m ? m.group : conversationOf(m.conversation));
-  const frame = base64Encode(utf8(JSON.stringify({ order: Number(order), ...stampOf(time), ...present({ expires: expiresOf(m) }) })));
+  const frame = base64Encode(utf8(JSON.stringify({ order: Number(order), ...stampOf(time), ...mailboxFieldsOf(m) })));
   return { id, from: deviceOf(from), conversation, mentions, removedBy: m.removedBy, kind: kind || Kind.TEXT, replyTo, payload: base64Encode(payload), order: Number(order), timeMs: stampOf(time).time, frame };
 }
 
@@ -86,7 +86,7 @@ export function eventOf(item: Ready): StoredEvent {
   const kept: unknown = JSON.parse(new TextDecoder().decode(bytesOf(frame)));
   if (groupEvent) return kept as GroupEvent;
   const message: Message = {
-    ...{ id, conversation: conversation.group ?? conversation.user ?? "", from, ...(kept as Pick<Message, "order" | "time" | "clock" | "expires">), ...present({ replyTo, mentions, removedBy }) },
+    ...{ id, conversation: conversation.group ?? conversation.user ?? "", from, ...(kept as Pick<Message, "order" | "time" | "clock" | "expires" | "firstDevice">), ...present({ replyTo, mentions, removedBy }) },
     ...openedContent({ protection: item.protection, kind, payload }, replyTo),
     ...(item.entry.unordered && { order: 0 }),
     ...(item.replaces && { replaces: true }),

@@ -44,8 +44,6 @@ export interface Handler {
   offer?(events: StoredEvent[]): StoredEvent | undefined;
   /** Whether a bot is at work. */
   readonly busy?: boolean;
-  /** Whether half of a bot's places are taken, or half of the events that it may run ahead. */
-  readonly crowded?: boolean;
   /** Waits a moment for the events that a bot has started. */
   finish?(): Promise<void>;
   /** Returns true if a bot is at work. Its run then ends, and closes the client. */

@@ -6,6 +6,7 @@ export { isGroup, newId } from "./ids.js";
 export { indexedDBStore } from "./indexeddb.js";
 export { memoryStore, type Changes, type Store, type Tabs } from "./store.js";
 export type { Account } from "./account.js";
+export type { BotOptions } from "./bot.js";
 export type { Contacts, Conversations, Statuses } from "./contacts.js";
 export type { Encryption, WaitOptions } from "./encryption.js";
 export type { CreatedGroup, GroupDraft, GroupPreview, Groups, HistoryPage } from "./groups.js";

@@ -24,6 +24,13 @@ export interface OutboxRecord {
   error?: Problem;
 }
 
+/** Pins a bot's direct reply to the account that has or had this device. See `Send.known_device`. */
+export const knownDevice = Symbol("knownDevice");
+
+export interface Pin {
+  [knownDevice]?: number;
+}
+
 function checkList(field: string, ids: string[], most: number): string[] {
   const unique = [...new Set(ids)];
   if (!Array.isArray(ids) || unique.length > most) throw invalid(`${field}: must be a list of at most ${most} ids`);
@@ -35,7 +42,7 @@ export function checkSendOptionNames(options: SendOptions): void {
 }
 
 /** Checks and encodes a message. */
-export function newRecord(to: Conversation, content: Content | string, options: SendOptions, awaited: boolean): OutboxRecord {
+export function newRecord(to: Conversation, content: Content | string, options: SendOptions & Pin, awaited: boolean): OutboxRecord {
   checkSendOptionNames(options);
   const replyTo = options.replyTo ? checkMessageId("replyTo", options.replyTo) : "";
   if (options.push && !(options.push in Send_Push)) throw invalid("push: must be NONE, NORMAL or URGENT");
@@ -48,6 +55,7 @@ export function newRecord(to: Conversation, content: Content | string, options: 
     mentions: checkList("mentions", options.mentions ?? [], 64).map((user) => checkName("mentions", user)),
     ttl: options.ttlSeconds ? { seconds: BigInt(checkCount("ttlSeconds", options.ttlSeconds, 2 ** 32 - 1)) } : undefined,
     push: options.push && Send_Push[options.push],
+    knownDevice: options[knownDevice],
   });
   const after = options.after && checkMessageId("after", options.after);
   const { safetyNumber } = options;

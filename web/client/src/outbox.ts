@@ -60,7 +60,7 @@ interface Lane {
   failures: number;
   /** Set if the last answer on this connection was `sent`. */
   accepted?: boolean;
-  /** Set if it was last held for a quarantine, or has long been unavailable. */
+  /** Set if it was last held for a quarantine, or has long been unavailable. In a bot, a full mailbox counts too. */
   stalled?: Problem;
   /** Set while the cipher works on the first waiting message. It ends the cipher's wait for the server. */
   sealing?: AbortController;
@@ -244,7 +244,7 @@ export class Outbox {
     const keepOrder = perDevice && session.keepsOrder && Boolean(this.#lane(entry).accepted) && !entry.record.own;
     entry.ahead = keepOrder ? pipelined : perDevice ? 1 : undefined;
     this.#inFlight++;
-    session.send({ case: "send", value: { ...send, keepOrder } }, (error) => this.refused(entry.send.id, error));
+    session.send({ case: "send", value: { ...send, keepOrder, knownDevice: session.checksKnownDevice ? send.knownDevice : 0 } }, (error) => this.refused(entry.send.id, error));
   }
 
   /** Settles a message that this client will not transmit. If the app may send the message again, the later messages fail too, to keep the order. */
@@ -294,7 +294,8 @@ export class Outbox {
     const wait = error.code === "rate_limited" && error.retryAfterMs > 0 ? error.retryAfterMs : Math.max(error.retryAfterMs, backoff(lane.failures++));
     lane.heldUntil = performance.now() + wait;
     const staysUnavailable = error.code === "unavailable" && lane.failures > stalledAfter;
-    lane.stalled = isQuarantined(error) || staysUnavailable ? error : undefined;
+    const blocksBot = error.code === "mailbox_full" && this.#inbox.handler?.offer !== undefined;
+    lane.stalled = isQuarantined(error) || blocksBot || staysUnavailable ? error : undefined;
 
     // A bot stops waiting for each reply of a stalled lane.
     const delayed = lane.stalled ? lane.entries.filter((entry) => entry.state !== "answered") : [refused];
@@ -328,7 +329,7 @@ export class Outbox {
       return changes;
     }
     if (record.sent && !record.own && send.kind === Kind.CONTROL) {
-      // No message brings this device's own timer back, and a bot needs it for what it sets aside.
+      // No message brings this device's own timer back, and a bot needs it for the messages that it stores.
       const { conversation, content } = outgoingOf(record);
       if (content.type === "timer" && !isGroup(conversation)) Object.assign(changes, timerRecord(conversation, record.sent.clock, content.seconds));
     }

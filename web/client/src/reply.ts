@@ -2,14 +2,13 @@ import { sha256 } from "@noble/hashes/sha2.js";
 import { utf8 } from "./content.js";
 import { stampOf } from "./convert.js";
 import { invalid, RookeryError } from "./errors.js";
-import { toHex } from "./ids.js";
-import { checkSendOptionNames } from "./outbox-record.js";
+import { isGroup, toHex } from "./ids.js";
+import { checkSendOptionNames, knownDevice, type Pin } from "./outbox-record.js";
+import { Timer } from "./timer.js";
 import type { ClientEvent, Content, Conversation, Message, SendOptions } from "./types.js";
 
 /** Ends an endless stream. No server takes a message this long. */
 const longestText = 1 << 20;
-
-const silent = { draft: (): void => undefined, typing: (): void => undefined };
 
 /** The pieces of a text, such as a language model's answer. */
 export type Pieces = Iterable<string> | AsyncIterable<string>;
@@ -18,11 +17,14 @@ export type Pieces = Iterable<string> | AsyncIterable<string>;
 export interface BotMessage extends Message {
   /** Set if the content has the type `text`. */
   text?: string;
+  /** Aborts at the bot's timeout, and at its end. Pass it to whatever the handler waits for. */
+  signal: AbortSignal;
   /**
    * Sends to the message's conversation, and resolves once the server has it. Pieces are shown as a draft, and then sent as one text, which must not be blank.
    * The id follows from the message and the number of earlier replies, so a handler that is repeated sends nothing twice.
    * A reaction applies to the message. Other content quotes it only with the option `replyTo`.
-   * It does not wait for a conversation that stays unavailable: the reply stays queued, and resolves with the `order` 0.
+   * A direct reply goes only to the account that has sent the message, and never to a later owner of its name.
+   * It does not wait for a full mailbox, or for a conversation that stays unavailable: the reply stays queued, and resolves with the `order` 0.
    */
   reply(answer: Content | string | Pieces, options?: Omit<SendOptions, "id">): Promise<Message>;
 }
@@ -31,8 +33,8 @@ export interface Sender {
   readonly user: string;
   readonly device: number;
   onAny(listener: (event: ClientEvent) => void): () => void;
-  send(to: Conversation, content: Content | string, options: SendOptions): Promise<Message>;
-  draft(conversation: Conversation, id: string, text: string): void;
+  send(to: Conversation, content: Content | string, options: SendOptions & Pin): Promise<Message>;
+  draft(conversation: Conversation, id: string, text: string, pin?: Pin): void;
   typing(conversation: Conversation, on: boolean): void;
 }
 
@@ -43,38 +45,131 @@ export function replyId({ conversation, from, id }: Message, place: number): str
   return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-8${hex.slice(13, 16)}-${variant}${hex.slice(17, 20)}-${hex.slice(20, 32)}`;
 }
 
-/** Returns the message for one attempt of a handler, which adds its replies to the list. It does not send the replies with the ids `leftOut`. */
-export function withReply(sender: Sender, message: Message, replies: Promise<Message>[], leftOut: string[]): BotMessage {
-  const { conversation, content } = message;
-  const send = async (answer: Content | string | Pieces, options: SendOptions & { id: string }): Promise<Message> => {
-    checkSendOptionNames(options); // before a draft shows the text
-    if (leftOut.includes(options.id)) return withoutOrder(sender, conversation, options.id, isPieces(answer) ? await stream(silent, conversation, options.id, answer) : answer);
-    if (isPieces(answer)) return sendOrLeaveQueued(sender, conversation, await stream(sender, conversation, options.id, answer), options);
-    const reacts = typeof answer === "object" && answer?.type === "reaction";
-    return sendOrLeaveQueued(sender, conversation, answer, { ...(reacts && { replyTo: message.id }), ...options });
-  };
-  return {
-    ...message,
-    ...(content.type === "text" && { text: content.text }),
-    reply(answer, options) {
-      const sent = send(answer, { ...options, id: replyId(message, replies.length) });
-      sent.catch(() => undefined); // a handler that does not await it must not end the process
-      replies.push(sent);
-      return sent;
-    },
-  };
-}
+/** One call of a handler. It does not send the replies with the ids `leftOut`. */
+export class Attempt {
+  /** The ids of this call's replies that the outbox has got, and that were not refused. */
+  readonly #queued = new Set<string>();
+  readonly #replies: Promise<Message>[] = [];
+  /** The ids of the replies whose result this call waits for. */
+  readonly #awaited = new Set<string>();
+  /** The errors of the replies that no later attempt could send. */
+  readonly #refusals = new Set<unknown>();
+  readonly #cancelled = new AbortController();
+  readonly #sender: Sender;
+  readonly #message: Message;
+  readonly #leftOut: string[];
+  hasRepeated = false;
 
-/** A handler that waited for a stalled conversation would in time hold up all other conversations. */
-function sendOrLeaveQueued(sender: Sender, conversation: Conversation, answer: Content | string, options: SendOptions & { id: string }): Promise<Message> {
-  return new Promise((resolve, reject) => {
-    const stopListening = sender.onAny((event) => {
-      if (event.type !== "delayed" || event.id !== options.id || !event.stalled) return;
-      stopListening();
-      resolve(withoutOrder(sender, conversation, options.id, answer));
+  constructor(sender: Sender, message: Message, leftOut: string[]) {
+    this.#sender = sender;
+    this.#message = message;
+    this.#leftOut = leftOut;
+  }
+
+  get queued(): string[] {
+    return [...this.#queued];
+  }
+
+  awaits(id: string): boolean {
+    return this.#awaited.has(id);
+  }
+
+  isFinal(failure: unknown): boolean {
+    return this.#refusals.has(failure) || (failure instanceof Error && this.#refusals.has(failure.cause));
+  }
+
+  cancel(reason: Error): void {
+    this.#cancelled.abort(reason);
+  }
+
+  /**
+   * Also waits for the replies that the handler has not awaited, so that none is lost behind the ack, and returns the errors of all replies.
+   * It rejects once it is cancelled, even if the handler goes on.
+   */
+  async run(handler: (message: BotMessage) => unknown, timeout: number): Promise<unknown[]> {
+    const { signal } = this.#cancelled;
+    const { content } = this.#message;
+    const call = async (): Promise<unknown[]> => {
+      try {
+        await handler({ ...this.#message, ...(content.type === "text" && { text: content.text }), signal, reply: (answer, options) => this.#reply(answer, options) });
+      } finally {
+        await Promise.allSettled(this.#replies);
+      }
+      return (await Promise.allSettled(this.#replies)).flatMap((reply): unknown[] => (reply.status === "rejected" ? [reply.reason] : []));
+    };
+    const cancelled = new Promise<never>((_, reject) => signal.addEventListener("abort", () => reject(signal.reason as Error)));
+    const timer = new Timer();
+    timer.set(timeout, () => this.cancel(new DOMException(`it has exceeded its timeout of ${timeout} ms`, "TimeoutError")));
+    return Promise.race([cancelled, call()]).finally(() => timer.clear());
+  }
+
+  #reply(answer: Content | string | Pieces, options?: SendOptions): Promise<Message> {
+    const sent = this.#send(answer, { ...options, id: replyId(this.#message, this.#replies.length) });
+    sent.catch(() => undefined); // a handler that does not await it must not end the process
+    this.#replies.push(sent);
+    return sent;
+  }
+
+  async #send(answer: Content | string | Pieces, options: SendOptions & { id: string }): Promise<Message> {
+    checkSendOptionNames(options); // before a draft shows the text
+    const { conversation, from, firstDevice = 1, id: replyTo } = this.#message;
+    const pin = { [knownDevice]: isGroup(conversation) ? 0 : from.device || firstDevice }; // a backend's message is from device 0
+    const isRepeat = this.#leftOut.includes(options.id);
+    const content = isPieces(answer) ? await this.#stream(answer, isRepeat ? undefined : (text) => this.#sender.draft(conversation, options.id, text, pin)) : answer;
+    this.#cancelled.signal.throwIfAborted(); // a later attempt may have replied since
+    this.hasRepeated ||= isRepeat;
+    if (isRepeat) return withoutOrder(this.#sender, conversation, options.id, content);
+    const reacts = typeof content === "object" && content?.type === "reaction";
+    return this.#sendOrLeaveQueued(content, { ...(reacts && { replyTo }), ...options, ...pin });
+  }
+
+  /** Does not wait for a stalled conversation, so that the handler is free for others. */
+  async #sendOrLeaveQueued(content: Content | string, options: SendOptions & { id: string }): Promise<Message> {
+    const [{ conversation }, { id }] = [this.#message, options];
+    let isRefused = false;
+    let stopListening = (): void => undefined;
+    const stalled = new Promise<Message>((resolve) => {
+      stopListening = this.#sender.onAny((event) => {
+        isRefused ||= event.type === "failed" && event.message.id === id && !event.error.retryable;
+        if (event.type === "delayed" && event.id === id && event.stalled) resolve(withoutOrder(this.#sender, conversation, id, content));
+      });
     });
-    void sender.send(conversation, answer, options).then(resolve, reject).finally(stopListening);
-  });
+    this.#queued.add(id);
+    this.#awaited.add(id);
+    try {
+      return await Promise.race([this.#sender.send(conversation, content, options), stalled]);
+    } catch (e) {
+      this.#queued.delete(id);
+      if (isRefused) this.#refusals.add(e);
+      throw e;
+    } finally {
+      this.#awaited.delete(id);
+      stopListening();
+    }
+  }
+
+  /** Shows the growing text, and returns all of it. */
+  async #stream(pieces: Pieces, show?: (text: string) => void): Promise<string> {
+    let text = "";
+    try {
+      for await (const piece of pieces) {
+        this.#cancelled.signal.throwIfAborted();
+        if (typeof piece !== "string") throw invalid("reply: every piece must be a string; decode a stream of bytes first");
+        text += piece;
+        if (text.length > longestText) {
+          const refusal = new RookeryError("payload_too_large", `the reply has more than ${longestText} characters`);
+          this.#refusals.add(refusal);
+          throw refusal;
+        }
+        show?.(text);
+      }
+      if (!text.trim()) throw invalid("reply: the stream has no text, so nothing is sent");
+    } catch (e) {
+      if (show) this.#sender.typing(this.#message.conversation, false);
+      throw e;
+    }
+    return text;
+  }
 }
 
 function withoutOrder({ user, device }: Sender, conversation: Conversation, id: string, answer: Content | string): Message {
@@ -84,22 +179,4 @@ function withoutOrder({ user, device }: Sender, conversation: Conversation, id: 
 
 function isPieces(answer: unknown): answer is Pieces {
   return typeof answer === "object" && answer !== null && (Symbol.iterator in answer || Symbol.asyncIterator in answer);
-}
-
-/** Shows the growing text as a draft, and returns all of it. */
-async function stream(sender: Pick<Sender, "draft" | "typing">, conversation: Conversation, id: string, pieces: Pieces): Promise<string> {
-  let text = "";
-  try {
-    for await (const piece of pieces) {
-      if (typeof piece !== "string") throw invalid("reply: every piece must be a string; decode a stream of bytes first");
-      text += piece;
-      if (text.length > longestText) throw new RookeryError("payload_too_large", `the reply has more than ${longestText} characters`);
-      sender.draft(conversation, id, text);
-    }
-    if (!text.trim()) throw invalid("reply: the stream has no text, so nothing is sent");
-  } catch (e) {
-    sender.typing(conversation, false);
-    throw e;
-  }
-  return text;
 }

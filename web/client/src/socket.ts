@@ -18,6 +18,8 @@ export interface Session {
   readonly limits: Limits | undefined;
   /** Whether the server takes a send's `keepOrder`. */
   readonly keepsOrder: boolean;
+  /** Whether it takes the `knownDevice` of a send and of typing. */
+  readonly checksKnownDevice: boolean;
   /** Returns the frame's ref. */
   send(body: Body, onRefused?: (error: Problem) => void): number;
 }
@@ -32,6 +34,7 @@ export interface SocketListener {
 export class Socket implements Session {
   limits: Limits | undefined;
   keepsOrder = false;
+  checksKnownDevice = false;
   readonly #ws: WebSocket;
   readonly #refusals = new Map<number, (error: Problem) => void>();
   readonly #heartbeat = new Timer();
@@ -117,6 +120,7 @@ export class Socket implements Session {
       if (body.case === "welcome") {
         this.limits = body.value.limits;
         this.keepsOrder = body.value.keepsOrder;
+        this.checksKnownDevice = body.value.checksKnownDevice;
         this.#beat(millisOf(body.value.heartbeat) || 30_000);
       }
       if (this.limits) this.#deadline.clear();

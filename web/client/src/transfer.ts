@@ -18,15 +18,14 @@ const largestPart = 8 << 20;
 /** An unfinished upload is on one node only. After this many failures in a row the client starts another. */
 const lostAfter = 4;
 
-/** Repeats an attempt until it succeeds, fails for good, or has stopped raising `progress`. A crowded bot gives up early, because it repeats the whole handler later. */
-export async function persist<T>(attempt: () => Promise<T>, login?: Login, signal?: AbortSignal, progress = (): number => 0): Promise<T> {
+/** Repeats an attempt until it succeeds, fails for good, or has stopped raising `progress`. */
+export async function persist<T>(attempt: () => Promise<T>, signal?: AbortSignal, progress = (): number => 0): Promise<T> {
   for (let failures = 0, furthest = 0; ; ) {
     try {
       return await attempt();
     } catch (e) {
       if (progress() > furthest) [failures, furthest] = [0, progress()];
       if (!(e instanceof RookeryError) || !e.retryable || e.retryAfterMs > 30_000 || ["media_quota", "disk_full"].includes(e.reason) || ++failures >= mostFailures) throw e;
-      if (failures > 1 && e.code !== "rate_limited" && login?.isCrowdedBot()) throw e;
       await sleep(Math.max(e.retryAfterMs, backoff(failures - 1)), signal);
     }
   }
@@ -51,7 +50,7 @@ export async function upload(login: Login, bytes: Bytes, type: MediaType, conten
     repeatable: true,
     read: (response) => response.json(),
   };
-  const stored = await (bytes.length > smallestPart ? uploadInParts(login, bytes, type, contentType, options) : persist(() => login.send(post), login, signal));
+  const stored = await (bytes.length > smallestPart ? uploadInParts(login, bytes, type, contentType, options) : persist(() => login.send(post), signal));
   if (stored.sha256 !== hash) throw damaged("the server stored other bytes than were sent");
   onProgress?.(bytes.length, bytes.length);
   return { id: checkMediaId(stored.id), sha256: hash };
@@ -113,7 +112,7 @@ async function uploadInParts(login: Login, bytes: Bytes, type: MediaType, conten
     }
   }
 
-  return persist(attempt, login, signal, () => offset).catch((e: unknown) => {
+  return persist(attempt, signal, () => offset).catch((e: unknown) => {
     if (path) call("DELETE", path).catch(() => undefined); // it would hold part of the user's quota for a day
     throw e;
   });
@@ -156,7 +155,7 @@ export async function download(login: Login, id: string, most: number, hash: str
       },
     });
   };
-  const answer = await persist(attempt, login, signal, () => offset);
+  const answer = await persist(attempt, signal, () => offset);
   const bytes = new Uint8Array(offset);
   let at = 0;
   for (const part of parts.splice(0)) {

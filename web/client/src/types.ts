@@ -100,6 +100,8 @@ export interface Message extends Stamp {
   removedBy?: string;
   /** The end of the `ttlSeconds` that the sender has chosen, in the form of `time`. A message from the history has none. */
   expires?: number;
+  /** Set in a backend's direct message if the sender's name has had an earlier owner. It is this owner's first device. */
+  firstDevice?: number;
   /** Set if this message came as `unreadable` before. */
   replaces?: true;
   /** In a history file: the users who cannot read this message of the user's own. */

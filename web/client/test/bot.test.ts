@@ -1,11 +1,12 @@
 // Client.run, backlogs and the log, against the scripted server. web/test/conformance/bots.ts has a real node.
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { test, type TestContext } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import type { JsonObject } from "@bufbuild/protobuf";
-import { Aside } from "../src/bot-aside.js";
+import { Queue, type Task } from "../src/bot-queue.js";
 import { Client, memoryStore, newId, type BotMessage, type Content, type Message, type Protection, type Store } from "../src/index.js";
 import { Log } from "../src/log.js";
 import { replyId } from "../src/reply.js";
@@ -16,11 +17,11 @@ async function reach(what: string, condition: () => unknown): Promise<void> {
   for (const end = process.uptime() + 60; !condition(); await turn()) assert.ok(process.uptime() < end, `gave up waiting for ${what}`);
 }
 
-async function startBot(t: TestContext, handler: (message: BotMessage) => unknown, store?: Store): Promise<ReturnType<typeof setUp> & { client: Client; ended: Promise<void> }> {
+async function startBot(t: TestContext, handler: (message: BotMessage) => unknown, store?: Store, timeout?: number): Promise<ReturnType<typeof setUp> & { client: Client; ended: Promise<void> }> {
   const script = setUp(t);
   const client = await script.open(store);
   const listeners = process.listenerCount("SIGTERM");
-  const ended = client.run(handler);
+  const ended = client.run(handler, { timeout });
   ended.catch(() => undefined); // the test looks at it later
   await reach("the bot to start", () => process.listenerCount("SIGTERM") > listeners);
   await socket().welcome();
@@ -72,7 +73,7 @@ test("a bot stays within 256 events of a handler that does not end, and rejects 
   assert.match(log[0], /has stopped: another program/);
 });
 
-test("a failing handler is repeated with the same reply ids, and its error cannot forge a line of the log", async (t) => {
+test("a failing handler is retried without repeating its replies, and its error cannot forge a line of the log", async (t) => {
   let attempts = 0;
   const { client, pass, log, ended } = await startBot(t, async (message) => {
     attempts++;
@@ -83,16 +84,11 @@ test("a failing handler is repeated with the same reply ids, and its error canno
   const id = newId();
   await socket().say(deliver(1, "a private question", id));
   const ids = [0, 1].map((place) => [replyId({ id, conversation: "bob", from: { user: "bob" } } as Message, place), place === 0 ? id : undefined]);
-  for (const pause of [250, 500, 100]) {
-    assert.deepEqual(socket().take("ack"), []);
-    assert.deepEqual((await accept()).map((send) => [send.id, send.replyTo]), ids);
-    await pass(pause);
-  }
-  assert.match(log[0], /has failed for the message .* in bob: Error: bad {2}\[2J\n {2}rookery: forged/);
-  assert.match(log[1], /dropped as a duplicate/);
-  assert.match(log[2], /is set aside/);
+  assert.deepEqual((await accept()).map((send) => [send.id, send.replyTo]), ids);
+  assert.match(log[0], /has failed for the message .* in bob, and will be retried: Error: bad {2}\[2J\n {2}rookery: forged/);
   await idle(pass, 5);
-  assert.deepEqual([attempts > 4, socket().take("send")], [true, []], "the server may have forgotten the ids by a later attempt");
+  assert.deepEqual([attempts > 2, socket().take("send"), socket().take("ack")], [true, [], []], "the server may have forgotten the ids by a later attempt");
+  assert.match(log.join(), /dropped as a duplicate/);
   assert.doesNotMatch(log.join(), /private/);
   await Promise.all([client.close(), ended]);
 });
@@ -105,13 +101,58 @@ test("a message whose handler closes the client is acked", async (t) => {
   assert.deepEqual([socket().take("ack"), client.state.status], [[{ seq: "1" }], "closed"]);
 });
 
-test("a handler that runs for a minute is logged", async (t) => {
-  let finish = (): void => undefined;
-  const { client, pass, log, ended } = await startBot(t, () => new Promise<void>((resolve) => (finish = resolve)));
-  await socket().say(deliver(1, "hangs", newId(), "carol"));
-  await pass(60_000);
-  assert.match(log.join(), /in carol has run for a minute/);
-  finish();
+test("a handler that ignores its timeout is retried, and cannot reply behind the retry", async (t) => {
+  const seen: BotMessage[] = [];
+  const { client, pass, log, ended } = await startBot(t, (message) => seen.push(message) === 1 && new Promise(() => undefined), undefined, 10_000);
+  await socket().say(deliver(1, "one"), deliver(2, "two"));
+  await idle(pass, 13);
+  assert.deepEqual([seen.map(({ text, signal }) => `${text} ${signal.aborted}`), lastAck()], [["one true", "one false", "two false"], "2"]);
+  assert.match(log[0], /will be retried.*timeout of 10000 ms/);
+  await assert.rejects(seen[0].reply("late"), { name: "TimeoutError" });
+  await assert.rejects(client.run(() => undefined, { timeout: 0 }), { code: "invalid_argument" });
+  await Promise.all([client.close(), ended]);
+});
+
+test("a user who makes handlers hang in many groups, and floods those, holds up no other user", async (t) => {
+  let handled = 0;
+  const { client, pass, ended } = await startBot(t, ({ from, signal }) => (from.user === "bob" ? once(signal, "abort") : handled++));
+  const inGroup = (seq: number): JsonObject => ({ deliver: { ...(deliver(seq, "hang").deliver as JsonObject), conversation: { group: `g_${seq % 20}` } } });
+  await socket().say(...Array.from({ length: 900 }, (_, i) => (i < 600 ? inGroup(1 + i) : deliver(1 + i, "quick", newId(), "carol"))));
+  await idle(pass, 10);
+  assert.deepEqual([handled, lastAck()], [300, "900"]);
+  void client.close();
+  await idle(pass, 3);
+  await ended;
+});
+
+for (const [name, failure, isDropped] of [
+  ["the refusal of its reply", (refusal: unknown) => new Error("no answer", { cause: refusal }), true],
+  ["its own error after a refusal", () => new Error("the database is down"), false],
+] as const) {
+  test(`a message whose handler fails with ${name} is ${isDropped ? "dropped" : "retried"}`, async (t) => {
+    const { client, pass, log, ended } = await startBot(t, (message) => message.reply("answer").catch((e: unknown) => Promise.reject(failure(e))));
+    await socket().say(deliver(1, "question"));
+    const [{ ref, send }] = socket().frames.splice(0).filter((frame) => "send" in frame);
+    assert.equal(send.knownDevice, undefined, "this server does not know the field");
+    await socket().say({ ref, error: { id: send.id, code: "permission_denied" } });
+    await pass(100);
+    assert.deepEqual([log.length, /is dropped/.test(log[0]), lastAck()], [1, isDropped, isDropped ? "1" : undefined]);
+    await Promise.all([client.close(), ended]);
+  });
+}
+
+test("a full mailbox holds only its conversation, and costs no message", async (t) => {
+  const seen: unknown[] = [];
+  const { client, pass, ended } = await startBot(t, (message) => seen.push(message.text) && message.reply("answer"));
+  await socket().say(deliver(1, "one"), deliver(2, "two"), deliver(3, "three"));
+  const [{ ref, send }] = socket().frames.splice(0).filter((frame) => "send" in frame);
+  await socket().say({ ref, error: { id: send.id, code: "mailbox_full", retryable: true, retryAfterMs: 5000 } });
+  await socket().say(deliver(4, "other", newId(), "carol"));
+  await accept();
+  await idle(pass, 3);
+  assert.deepEqual([seen, client.outbox.length, lastAck()], [["one", "other"], 1, "4"]);
+  for (let i = 0; i < 20; i++) await idle(pass, 1).then(accept);
+  assert.deepEqual([seen, client.outbox.length], [["one", "other", "two", "three"], 0]);
   await Promise.all([client.close(), ended]);
 });
 
@@ -243,7 +284,7 @@ async function idle(pass: (ms: number) => Promise<void>, seconds: number): Promi
 
 const lastAck = (): unknown => socket().take("ack").at(-1)?.seq;
 
-async function setAside(store: Store): Promise<string[]> {
+async function storedIds(store: Store): Promise<string[]> {
   return (await store.list("chats/bot/aside/")).map(([, value]) => (JSON.parse(value) as { message: Message }).message.id);
 }
 
@@ -253,12 +294,37 @@ test("a bot outlasts an outage of its database in order, and acks nothing meanwh
   const { client, pass, ended } = await startBot(t, ({ text }) => (isDown ? assert.fail("the database is down") : handled.push(text)), store);
   await socket().say(...[1, 2, 3, 4].map((seq) => deliver(seq, `m${seq}`)));
   await idle(pass, 120);
-  assert.deepEqual([lastAck(), (await setAside(store)).length], [undefined, 4]);
+  assert.deepEqual([lastAck(), (await storedIds(store)).length], [undefined, 4]);
 
   isDown = false;
   await socket().say(deliver(5, "new"));
   await idle(pass, 1);
-  assert.deepEqual([handled, lastAck(), await setAside(store)], [["m1", "m2", "m3", "m4", "new"], "5", []]);
+  assert.deepEqual([handled, lastAck(), await storedIds(store)], [["m1", "m2", "m3", "m4", "new"], "5", []]);
+  await Promise.all([client.close(), ended]);
+});
+
+test("an outage keeps the order, after whichever attempt it ends", async (t) => {
+  const handled: unknown[] = [];
+  let failures = 0;
+  const { client, pass, ended } = await startBot(t, ({ text }) => (failures-- > 0 ? assert.fail("the database is down") : handled.push(text)));
+  for (let round = 0; round < 6; round++) {
+    failures = round;
+    await socket().say(...["one", "two", "three"].map((text, i) => deliver(1 + 3 * round + i, text)));
+    await idle(pass, 15);
+    assert.deepEqual(handled.splice(0), ["one", "two", "three"]);
+  }
+  await Promise.all([client.close(), ended]);
+});
+
+test("a poison message holds its conversation for an hour at most", async (t) => {
+  const handled: unknown[] = [];
+  const { client, pass, ended } = await startBot(t, ({ text }) => (text === "bad" ? assert.fail("always") : handled.push(text)));
+  t.mock.method(globalThis, "fetch", async () => Response.json({ timers: [] }));
+  await socket().say(deliver(1, "bad"), deliver(2, "good"));
+  for (const [minutes, want] of [[59, []], [2, ["good"]]] as const) {
+    for (let left = minutes * 3; left > 0; left--) await pass(20_000).then(() => socket().say({ pong: {} }));
+    assert.deepEqual(handled, want);
+  }
   await Promise.all([client.close(), ended]);
 });
 
@@ -266,25 +332,13 @@ test("a proxy that fails only for uploads stops no user, and the log names it", 
   const handled: unknown[] = [];
   const { client, pass, log, ended } = await startBot(t, ({ text }): unknown => (text === "file" ? client.request("POST", "/v1/media?type=document") : handled.push(text)));
   t.mock.method(globalThis, "fetch", async (url: string) => (url.includes("/v1/media") ? new Response("<html>", { status: 500 }) : Response.json({})));
-  await socket().say(...Array.from({ length: 300 }, (_, i) => deliver(1 + i, "file")), deliver(301, "other", newId(), "carol"), deliver(302, "same"));
+  await socket().say(...Array.from({ length: 300 }, (_, i) => deliver(1 + i, "file")), deliver(301, "same"));
+  await idle(pass, 2);
+  await socket().say(deliver(302, "other", newId(), "carol"));
   await idle(pass, 3);
   assert.deepEqual([handled, lastAck()], [["other", "same"], "302"]);
   assert.match(log[0], /a proxy .* answered POST \/v1\/media with HTTP status 500/);
   await Promise.all([client.close(), ended]);
-});
-
-test("handlers that repeat a failing upload leave places for other users", async (t) => {
-  const handled: unknown[] = [];
-  const { client, pass, ended } = await startBot(t, ({ text }): unknown => (text === "file" ? client.media.upload(new Uint8Array(9), { type: "document" }) : handled.push(text)));
-  const uploads = t.mock.method(globalThis, "fetch", async (url: string) => (url.includes("/v1/media") ? new Response("<html>", { status: 500 }) : Response.json({})));
-  await socket().say(...Array.from({ length: 18 }, (_, i) => deliver(1 + i, "file", newId(), `user${i}`)), deliver(19, "text"));
-  await reach("the uploads", () => uploads.mock.callCount() >= 16);
-  for (let i = 0; i < 100 && handled.length === 0; i++) await pass(50).then(() => crypto.subtle.digest("SHA-256", new Uint8Array(9))); // an upload first waits for its hash
-  assert.deepEqual(handled, ["text"]);
-
-  await client.close();
-  await reach("the end", () => (void pass(500), client.state.status === "closed"));
-  await ended;
 });
 
 test("a logout acks nothing, unless it fails", async (t) => {
@@ -325,25 +379,23 @@ test("a message outlasts an outage of over a day, and few of its failures are lo
   await Promise.all([client.close(), ended]);
 });
 
-for (const [name, age, timeToLive, status, left] of [
-  ["waits for 30 days by default", 29 * day, undefined, 200, ["old"]],
-  ["is dropped after 30 days by default", 31 * day, undefined, 200, []],
-  ["waits for a longer time-to-live", 31 * day, "7776000s", 200, ["old"]],
-  ["is dropped after a shorter time-to-live", day / 12, "3600s", 200, []],
-  ["outlasts any partition", 31 * day, undefined, 503, ["old"]],
+for (const [name, age, timeToLive, left] of [
+  ["waits for 30 days by default", 29 * day, undefined, ["old"]],
+  ["is dropped after 30 days by default", 31 * day, undefined, []],
+  ["waits for a longer time-to-live", 31 * day, "7776000s", ["old"]],
+  ["is dropped after a shorter time-to-live", day / 12, "3600s", []],
 ] as const) {
-  test(`a message that is set aside ${name}`, async (t) => {
+  test(`a failing message ${name}`, async (t) => {
     const store = memoryStore();
     const { open, pass, log } = setUp(t);
     const client = await open(store);
     await store.write({ "chats/bot/aside/0000000000000001": JSON.stringify({ message: stored("old", { type: "text", text: "text" }), replies: [], since: Date.now() - age, timer: 0 }) }, true);
-    t.mock.method(globalThis, "fetch", async (url: string) => Response.json({}, { status: url.includes("users/bob") ? status : 200 }));
     let attempts = 0;
     const ended = client.run(() => assert.fail(`attempt ${++attempts}`));
     await socket().welcome({ ...(timeToLive && { timeToLive }) });
     await reach("the first attempt", () => (void pass(1), attempts > 0));
     for (let steps = 180; steps > 0; steps--) await pass(20_000).then(() => socket().say({ pong: {} }));
-    assert.deepEqual([await setAside(store), /is dropped/.test(log.join()), attempts >= 3], [left, left.length === 0, true]);
+    assert.deepEqual([await storedIds(store), /is dropped/.test(log.join())], [left, left.length === 0]);
     await Promise.all([client.close(), ended]);
   });
 }
@@ -356,25 +408,25 @@ test("a message leaves the store at the end of its ttl, also if the bot never go
   await socket().say({ deliver: { ...(deliver(1, "text", "fleeting").deliver as JsonObject), expires: String(BigInt(Date.now() + 30_000) << 16n) } });
   for (const left of [["fleeting"], []]) {
     await idle(pass, 20);
-    assert.deepEqual(await setAside(store), left);
+    assert.deepEqual(await storedIds(store), left);
   }
   await Promise.all([client.close(), ended]);
 });
 
-// A bot wrote the fixture against the scripted server. It had replied once to the message, and had not acked it.
+// A bot of release 0.9 wrote the fixture against the scripted server. It had replied once to the message, and had not acked it.
 test("a bot handles a message of its store once, although the server delivers it again", async (t) => {
   const [handled, store] = [[] as unknown[], memoryStore()];
   await store.write(JSON.parse(readFileSync(new URL("testdata/aside.json", import.meta.url), "utf8")) as Record<string, string>, true);
-  const [id] = await setAside(store);
+  const [id] = await storedIds(store);
   const { client, pass, ended } = await startBot(t, async (message) => handled.push(message.text, (await message.reply("answer")).order), store);
   await idle(pass, 2);
   await socket().say(deliver(1, "kept", id));
   await idle(pass, 1);
-  assert.deepEqual([handled, lastAck(), socket().take("send"), await setAside(store)], [["kept", 0], "1", [], []]);
+  assert.deepEqual([handled, lastAck(), socket().take("send"), await storedIds(store)], [["kept", 0], "1", [], []]);
   await Promise.all([client.close(), ended]);
 });
 
-test("a message that is set aside leaves the store when it is deleted, or disappears", async (t) => {
+test("a failing message leaves the store when it is deleted, or disappears", async (t) => {
   const store = memoryStore();
   const { client, pass, ended } = await startBot(t, ({ content }) => assert.equal(content.type, "delete"), store);
   t.mock.method(globalThis, "fetch", async (url: string) => Response.json({ timers: url.includes("carol") ? [{ seconds: 60, time: "1" }] : [] }));
@@ -382,12 +434,12 @@ test("a message that is set aside leaves the store when it is deleted, or disapp
   const change = (json: string): JsonObject => ({ kind: "CONTROL", replyTo: "secret", payload: btoa(json) });
   await socket().say(message(1, "bob", "secret", {}), message(2, "bob", "edit", change('{"edit":{"text":"new"}}')), message(3, "carol", "fleeting", {}));
   await idle(pass, 5);
-  assert.deepEqual((await setAside(store)).sort(), ["edit", "fleeting", "secret"]);
+  assert.deepEqual((await storedIds(store)).sort(), ["edit", "fleeting", "secret"]);
   await socket().say(message(4, "bob", "deletion", change('{"delete":{}}')));
   await idle(pass, 1);
-  assert.deepEqual(await setAside(store), ["fleeting"]);
+  assert.deepEqual(await storedIds(store), ["fleeting"]);
   await idle(pass, 60);
-  assert.deepEqual(await setAside(store), []);
+  assert.deepEqual(await storedIds(store), []);
   await Promise.all([client.close(), ended]);
 });
 
@@ -395,46 +447,50 @@ function stored(id: string, content: Content, protection?: Protection, user = "b
   return { id, conversation: user, from: { user, device: 1 }, order: 1, time: 0, clock: content.type === "timer" ? "1" : "2", replyTo: "secret", content, protection };
 }
 
-test("in an encrypted chat, only the author's encrypted timers and deletions apply to what is set aside", async () => {
+test("in an encrypted chat, only the author's encrypted timers and deletions apply to the retry queue", async () => {
   const store = memoryStore();
-  const aside = new Aside(store, new Log(false));
-  await aside.apply(stored("timer", { type: "timer", seconds: 60 }, "encrypted"));
-  await aside.apply(stored("forged", { type: "timer", seconds: 1 }, "downgraded"));
-  await aside.add({ message: stored("secret", { type: "text", text: "text" }, "encrypted"), replies: [] }, 0);
-  await aside.apply(stored("forged", { type: "delete" }, "downgraded"));
-  await aside.apply({ ...stored("forged", { type: "delete" }, "encrypted", "carol"), conversation: "bob" });
-  await aside.expire(59_000);
-  assert.deepEqual(await setAside(store), ["secret"]);
-  await aside.expire(60_000);
-  assert.deepEqual(await setAside(store), []);
+  const queue = new Queue(store, new Log(false));
+  await queue.apply(stored("timer", { type: "timer", seconds: 60 }, "encrypted"));
+  await queue.apply(stored("forged", { type: "timer", seconds: 1 }, "downgraded"));
+  queue.add(stored("secret", { type: "text", text: "text" }, "encrypted"));
+  await queue.save(Infinity);
+  await queue.apply(stored("forged", { type: "delete" }, "downgraded"));
+  await queue.apply({ ...stored("forged", { type: "delete" }, "encrypted", "carol"), conversation: "bob" });
+  await queue.expire(59_000);
+  assert.deepEqual(await storedIds(store), ["secret"]);
+  await queue.expire(60_000);
+  assert.deepEqual(await storedIds(store), []);
 });
 
-/** The room is full of messages from so many users, in 64 groups. */
-async function fullAside(users: number): Promise<{ aside: Aside; add: (user: string, conversation?: string) => Promise<boolean> }> {
-  const aside = new Aside({ list: async () => [], write: async () => undefined }, new Log(false));
-  const add = (user: string, conversation = user): Promise<boolean> => aside.add({ message: { ...stored(newId(), { type: "text", text: "text" }, undefined, user), conversation }, replies: [] }, 0);
-  for (let i = 0; i < 16_384; i++) assert.ok(await add(`user${i % users}`, `g_${i % 64}`));
-  return { aside, add };
+/** The queue is full of messages from so many users, in 64 groups. `hasRoom` reports whether it stores another user's message. */
+async function fullQueue(users: number): Promise<{ queue: Queue; tasks: Task[]; hasRoom: () => Promise<boolean> }> {
+  const queue = new Queue({ list: async () => [], write: async () => undefined }, new Log(false));
+  const add = (user: string, conversation: string): Task => queue.add({ ...stored(newId(), { type: "text", text: "text" }, undefined, user), conversation }) ?? assert.fail();
+  const tasks = Array.from({ length: 16_384 }, (_, i) => add(`user${i % users}`, `g_${i % 64}`));
+  await queue.save(Infinity);
+  const other = add("bob", "bob");
+  return { queue, tasks, hasRoom: () => queue.save(Infinity).then(() => other.size > 0) };
 }
 
-test("a user who fills much of the room loses a message, and cannot stop the bot by writing in many groups", async () => {
-  for (const [users, hasRoom] of [[2, true], [16, false]] as const) {
-    const { aside, add } = await fullAside(users);
-    assert.deepEqual([await add("bob"), aside.size], [hasRoom, 64 << 20]);
+test("a user who floods the queue with poison loses their own messages, and an outage costs none", async () => {
+  for (const [users, wantRoom] of [[3, true], [16, false]] as const) {
+    const { queue, tasks, hasRoom } = await fullQueue(users);
+    await queue.fail(tasks[0], [], 0, day);
+    assert.equal(await hasRoom(), false, "in an outage");
+    await queue.fail(tasks[0], [], Date.now() + 1, day);
+    assert.deepEqual([await hasRoom(), tasks[16_383].isDone === true, queue.size], [wantRoom, wantRoom, 64 << 20]);
   }
 });
 
-test("a full store drops a message that fails while others succeed, but none for an outage", async () => {
-  const { aside, add } = await fullAside(16);
-  const entry = aside.headOf("g_5");
-  assert.ok(entry);
-  aside.succeededAt = entry.since;
-  aside.postpone(entry);
-  assert.equal(await add("bob"), false, "in an outage");
-  aside.succeededAt = entry.since + day;
-  assert.equal(await add("bob"), false, "at the end of an outage");
-  aside.postpone(entry);
-  assert.deepEqual([await add("bob"), aside.has(entry.message)], [true, false]);
+test("a full queue drops a message that has been failing for a day while others succeed, but none for an outage", async () => {
+  const { queue, tasks, hasRoom } = await fullQueue(16);
+  tasks[5].since = Date.now() - day;
+  await queue.fail(tasks[5], [], 0, 30 * day);
+  assert.equal(await hasRoom(), false, "in an outage");
+  queue.succeededAt = Date.now();
+  assert.equal(await hasRoom(), false, "at the end of an outage");
+  await queue.fail(tasks[5], [], queue.succeededAt, 30 * day);
+  assert.deepEqual([await hasRoom(), tasks[5].isDone], [true, true]);
 });
 
 test("a reply to a peer who stays unavailable is left in the queue", async (t) => {

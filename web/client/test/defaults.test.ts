@@ -147,7 +147,7 @@ test("a token source does not take a store to another server", async (t) => {
   await assert.rejects(client.account.devices(), { reason: "other_server" });
 });
 
-test("a bot's own timer applies to what it sets aside in an encrypted direct chat", async (t) => {
+test("a bot's own timer applies to its retry queue in an encrypted direct chat", async (t) => {
   const store = memoryStore();
   const [person, bot] = [await signUp(t, "tim", { store: memoryStore(), encrypt: true }), await signUp(t, "tims-bot", { store, encrypt: true })];
   person.receive(() => undefined);

@@ -402,15 +402,16 @@ test("history.remove reaches the devices of an encrypted chat, and sends one del
   assert.equal(bob.messages[1].replyTo, id);
 });
 
-test("an encrypting bot answers what it has set aside, unless that was deleted", async (t) => {
+test("an encrypting bot answers what is in its retry queue, unless that was deleted", async (t) => {
   const [alice, account] = [await signUp(t), { url: node.url, user: "bot", password }];
   await register(account);
-  const bot = await Client.open({ ...account, store: memoryStore(), encrypt: true, logger: false });
+  const store = memoryStore();
+  const bot = await Client.open({ ...account, store, encrypt: true, logger: false });
   t.after(() => bot.close());
-  let sawDeletion = false;
+  let isDown = true;
   const ended = bot.run(async (message) => {
-    sawDeletion ||= message.content.type === "delete";
-    if (!sawDeletion) throw new Error("the database is down");
+    isDown &&= !(await store.list("chats/bot/aside/")).some(([, value]) => value.includes("later"));
+    if (isDown) throw new Error("the database is down");
     if (message.text) await message.reply(message.text);
   });
   await bot.encryption.status();

@@ -127,7 +127,6 @@ test("a bot drops a message at once if its group has ended, unless the handler h
     attempts.push(text);
     await ends[text]?.(conversation);
     if (text === "broken") throw new Error("the database is down");
-    if (text === "deleted") await client.groups.get(conversation);
     await message.reply("too late");
   });
   t.after(() => bot?.close().then(() => running));
@@ -137,7 +136,7 @@ test("a bot drops a message at once if its group has ended, unless the handler h
     await say(text);
   }
   const count = (part: string) => lines.filter((line) => line.includes(part)).length;
-  await until("the outcomes", () => count("is dropped") + count("is set aside") === 4);
+  await until("the outcomes", () => count("is dropped") >= 3 && count("will be retried") > 0);
   assert.deepEqual([count("is dropped"), attempts.filter((text) => text !== "broken").length], [3, 3]);
 });
 

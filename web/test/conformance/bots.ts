@@ -108,7 +108,7 @@ step("a stream without text fails, and a deletion ends the attempts", async (cas
   bot.ledger.expectMessage({ id, from: first.user, conversation: first.user, encrypted: false, text: "empty" });
   bot.ledger.allowRepeats(id);
   await bot.logged("the stream has no text");
-  await bot.logged("is set aside");
+  await bot.logged(id, "will be retried");
   await first.send(bot.user, { type: "delete" }, { replyTo: id });
   await ask(cast, first, first.send(bot.user, "behind the deletion"), "behind the deletion");
   await expectReplies(cast);
@@ -127,15 +127,17 @@ step("a plain bot drops a message to which it may not reply in an encrypted grou
   for (const text of ["in the encrypted group", "stream"]) {
     const { id } = await first.send(group, text, { allowPlaintext: true });
     bot.ledger.expectMessage({ id, from: first.user, conversation: group, encrypted: false, text });
-    await bot.logged(id, "is dropped", "the chat is encrypted");
+    await bot.logged(id, "is dropped", "end-to-end encrypted");
   }
   await bot.catchUp();
 });
 
-step("a message that keeps failing is logged and set aside, outlasts SIGKILL, and is answered once", async (cast) => {
-  const [{ bot }, [first]] = [cast, users];
+step("a message that keeps failing is logged, lets later ones pass once another has succeeded, outlasts SIGKILL, and is answered once", async (cast) => {
+  const [{ bot }, [first, second]] = [cast, users];
   const id = await ask(cast, first, first.send(bot.user, failOn), failOn, true);
   await ask(cast, first, first.send(bot.user, "behind the failure"), "behind the failure", true);
+  await bot.shown(id, 2);
+  await ask(cast, second, second.send(bot.user, "no outage"), "no outage");
   await expectReplies(cast);
   await bot.logged("the handler fails on purpose");
   for (const secret of [password, failOn]) assert.ok(!bot.stderr.includes(secret), `the log has "${secret}"`);
@@ -161,13 +163,12 @@ step("a bot returns to a backlog, and answers each message once and in order", a
   await cast.bot.terminate();
 });
 
-// Each user writes once, because a later message passes an earlier one if the outage ends between their attempts.
-step("a handler's call fails for longer than three attempts take", async (cast) => {
+step("a handler's call fails at a proxy", async (cast) => {
   const { bot, gate } = cast;
   gate.failing = true;
   const ids = await Promise.all(users.map((user) => ask(cast, user, user.send(bot.user, "profile"), "profile")));
   await bot.run(failOn, { url: gate.url });
-  for (const id of ids) await bot.logged(id, "is set aside");
+  for (const id of ids) await bot.logged(id, "will be retried");
   await bot.logged("a proxy");
 });
 
@@ -186,7 +187,7 @@ step("a bot with an empty store answers what has failed or waited, and nothing e
   gate.failing = true;
   const id = await ask(cast, first, first.send(bot.user, "profile"), "profile");
   await bot.run(failOn, { url: gate.url });
-  await bot.logged(id, "is set aside");
+  await bot.logged(id, "will be retried");
   await bot.terminate();
   await ask(cast, first, first.send(bot.user, "during the deployment"), "during the deployment");
   await bot.run(failOn, { store: join(folder, `${bot.user}-redeployed`) });

@@ -30,16 +30,18 @@
 // # A bot
 //
 // The command run comes in place of open, and no command follows it. Its fields are url, user, password, store, encrypt
-// and failOn. The account may not exist, and the node may be down. The driver answers {"ok": {}} at once, and calls its
-// SDK's run. For each text, the handler:
+// and failOn, and optionally downFile and timeoutMs, which is the timeout of run. The account may not exist, and the
+// node may be down. The driver answers {"ok": {}} at once, and calls its SDK's run. For each text, the handler:
 //
-// 1. prints the message event. For the text profile, it first fetches the sender's profile;
-// 2. replies with echo:  and the text, and waits for that. For the text stream, it passes the pieces echo, :  and
+// 1. fails with the error the database is down, if downFile exists;
+// 2. prints the message event. For the text profile, it first fetches the sender's profile;
+// 3. for the process's first text hang, waits for its cancellation, prints the handler is cancelled to stderr, and never ends;
+// 4. replies with echo:  and the text, and waits for that. For the text stream, it passes the pieces echo, :  and
 //    stream, and for empty none;
-// 3. fails with the error the handler fails on purpose, if the text equals failOn.
+// 5. fails with the error the handler fails on purpose, if the text equals failOn.
 //
-// The SDK's log must reach stderr, and say which message is set aside or is dropped. After SIGTERM the driver exits
-// with status 0, or 143 on the JVM. If run fails, it exits with status 1.
+// The SDK's log must reach stderr, and say for which message the handler has failed, and which is dropped. After SIGTERM
+// the driver exits with status 0, or 143 on the JVM. If run fails, it exits with status 1.
 //
 // # Events
 //
@@ -74,9 +76,14 @@ export interface OpenOptions {
   stallOn?: string;
 }
 
+export interface BotOptions extends OpenOptions {
+  downFile?: string;
+  timeoutMs?: number;
+}
+
 export type Command =
   | ({ do: "open" } & OpenOptions)
-  | ({ do: "run"; failOn: string } & OpenOptions)
+  | ({ do: "run"; failOn: string } & BotOptions)
   | { do: "send" | "queue"; to: string; text: string }
   | { do: "sendFile"; to: string; path: string; photo?: boolean }
   | { do: "createGroup"; name: string; members: string[]; encrypted: boolean }
@@ -153,7 +160,7 @@ export class Driver {
   }
 
   /** Starts the process as a bot. */
-  async run(failOn: string, more: Partial<OpenOptions> = {}): Promise<void> {
+  async run(failOn: string, more: Partial<BotOptions> = {}): Promise<void> {
     this.#spawn();
     await this.call({ do: "run", ...this.options, ...more, failOn });
   }

@@ -1,11 +1,13 @@
 // The TypeScript SDK's driver. web/test/conformance/driver.ts has its protocol.
 
+import { once } from "node:events";
+import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { basename } from "node:path";
 import { createInterface } from "node:readline";
 import { Client, RookeryError, type LoginOptions, type Message, type StoredEvent } from "../../client/src/index.js";
 import { fileStore } from "../../client/src/node.js";
-import type { Command, OpenOptions } from "./driver.js";
+import type { BotOptions, Command, OpenOptions } from "./driver.js";
 
 function print(line: object): void {
   console.log(JSON.stringify(line));
@@ -30,12 +32,20 @@ async function open({ url, user, store, encrypt, allowPlaintext, password, token
   return client;
 }
 
-function run({ url, user, password, store, encrypt, failOn }: OpenOptions & { failOn: string }): Promise<void> {
-  return Client.run({ url, user, password, store: fileStore(store), encrypt }, async (message, client) => {
+function run({ url, user, password, store, encrypt, failOn, downFile, timeoutMs }: BotOptions & { failOn: string }): Promise<void> {
+  let hasHung = false;
+  return Client.run({ url, user, password, store: fileStore(store), encrypt, timeout: timeoutMs }, async (message, client) => {
     const { text } = message;
     if (text === undefined) return;
+    if (downFile && existsSync(downFile)) throw new Error("the database is down");
     if (text === "profile") await client.account.profile(message.from.user);
     print({ ...lineOf(message), text });
+    if (text === "hang" && !hasHung) {
+      hasHung = true;
+      await once(message.signal, "abort");
+      console.error("the handler is cancelled");
+      await new Promise(() => undefined);
+    }
     const streams = new Map([["stream", ["echo", ": ", text]], ["empty", []]]);
     await message.reply(streams.get(text) ?? `echo: ${text}`);
     if (text === failOn) throw new Error("the handler fails on purpose");

@@ -9,8 +9,8 @@ import 'log.dart';
 import 'session.dart';
 import 'types.g.dart';
 
-/// Handles one message of a bot. If it throws, it is called again, for up to a
-/// day.
+/// Handles one message of a bot. If it throws, it is called again until the
+/// message expires.
 typedef MessageHandler = Future<void> Function(IncomingMessage message);
 
 /// A message in one call of a bot's handler. It can reply until that call ends.
@@ -22,8 +22,12 @@ final class IncomingMessage {
 
   /// The message with all its fields.
   final Message event;
+
+  /// Is cancelled at the bot's timeout, and at its end. Replies then fail.
+  final cancellation = Cancellation();
   final Session _session;
   final int _attempt;
+  final _refusals = <Object>{};
   final _runningReplies = <Future<Sent>>{};
 
   String get id => event.id;
@@ -72,7 +76,7 @@ final class IncomingMessage {
 
   Future<Sent> _send(Object content, Json options) async {
     if (content is String || content is Content) {
-      return _call('reply', {'content': content, ...options}, Sent.fromJson);
+      return _finish('reply', {'content': content, ...options});
     }
     final pieces = switch (content) {
       Stream<String>() => content,
@@ -90,7 +94,16 @@ final class IncomingMessage {
     await for (final piece in pieces) {
       await _call('addToReply', {'reply': reply, 'text': piece}, ignore);
     }
-    return _call('finishReply', {'reply': reply}, Sent.fromJson);
+    return _finish('finishReply', {'reply': reply});
+  }
+
+  Future<Sent> _finish(String name, Json args) async {
+    try {
+      return await _call(name, args, Sent.fromJson);
+    } on RookeryException catch (refusal) {
+      _refusals.add(refusal);
+      rethrow;
+    }
   }
 
   Future<T> _call<T>(String name, Json args, Reader<T> read) =>
@@ -122,10 +135,10 @@ final class Bot {
   final MessageHandler _handler;
   final _stop = Cancellation();
   final _signals = <StreamSubscription<ProcessSignal>>[];
-  int _runningHandlers = 0;
+  final _running = <IncomingMessage, Timer>{};
   bool _ended = false;
 
-  Future<void> run(Cancellation? cancellation) async {
+  Future<void> run(Duration? timeout, Cancellation? cancellation) async {
     _session.becomeBot(Zone.current.bindUnaryCallbackGuarded(_attempt));
     try {
       if (cancellation?.isCancelled ?? false) return;
@@ -133,7 +146,12 @@ final class Bot {
         _signals.add(signal.watch().listen((_) => _requestStop()));
       }
       await cancellation.during(
-        _session.call('run', {}, ignore, cancellation: _stop),
+        _session.call(
+          'run',
+          {'timeout': ?timeout?.inMilliseconds},
+          ignore,
+          cancellation: _stop,
+        ),
         _requestStop,
       );
     } on RookeryException catch (error) {
@@ -141,7 +159,13 @@ final class Bot {
     } finally {
       _ended = true;
       _requestStop();
-      if (_runningHandlers > 0) {
+      for (final MapEntry(key: message, value: timer) in {
+        ..._running,
+      }.entries) {
+        timer.cancel();
+        message.cancellation.cancel();
+      }
+      if (_running.isNotEmpty) {
         log(LogLevel.warn, 'the bot has ended, but a handler is still running');
       }
       await _session.close();
@@ -159,10 +183,10 @@ final class Bot {
   Future<void> _attempt(HandlerWanted item) async {
     String? failure;
     RookeryException? refusal;
-    _runningHandlers++;
+    final event = Message.fromJson(item.message);
+    final message = IncomingMessage._(_client, event, _session, item.number);
+    _running[message] = Timer(item.timeout, message.cancellation.cancel);
     try {
-      final event = Message.fromJson(item.message);
-      final message = IncomingMessage._(_client, event, _session, item.number);
       await runZoned(
         () => message._passTo(_handler),
         zoneValues: {_session: _requestStop}, // for the client's close
@@ -170,11 +194,13 @@ final class Bot {
     } catch (error, trace) {
       failure = '${error.runtimeType}';
       if (error is RookeryException) refusal = error;
-      if (!_ended && !item.isQuiet) {
+      if (message._refusals.contains(error)) {
+        failure = '$error'; // the library logs it
+      } else if (!_ended && !item.isQuiet) {
         log(LogLevel.error, 'the handler has thrown', error, trace);
       }
     } finally {
-      _runningHandlers--;
+      _running.remove(message)?.cancel();
       _session.tell('handled', {
         'number': item.number,
         'error': failure,

@@ -1,15 +1,20 @@
+import 'dart:async';
+
 /// Ends the calls to which it is passed.
 final class Cancellation {
   final _listeners = <void Function()>{};
-  bool _cancelled = false;
+  final _cancelled = Completer<void>();
 
   /// Whether [cancel] has been called.
-  bool get isCancelled => _cancelled;
+  bool get isCancelled => _cancelled.isCompleted;
+
+  /// Completes once [cancel] has been called.
+  Future<void> get whenCancelled => _cancelled.future;
 
   /// Ends the running calls, and refuses later ones. It takes back no message.
   void cancel() {
-    if (_cancelled) return;
-    _cancelled = true;
+    if (isCancelled) return;
+    _cancelled.complete();
     for (final listener in _listeners.toList()) {
       listener();
     }

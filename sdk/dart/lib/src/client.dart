@@ -71,8 +71,9 @@ interface class RookeryClient extends RookeryCalls {
   /// Runs a bot. It waits for the server, logs in or registers, and calls
   /// [handler] for each readable message of another user.
   ///
-  /// It handles up to 16 conversations at once, each in order. It sets a
-  /// failing message aside, and tries it again until it expires.
+  /// It handles up to 16 conversations at once, each in order. It retries a
+  /// failing message until it expires. A handler also fails after [timeout],
+  /// 5 minutes by default, which cancels [IncomingMessage.cancellation].
   ///
   /// After Ctrl-C, SIGTERM or [cancellation], it gives running handlers two
   /// seconds, closes the client and returns. Unfinished messages come again.
@@ -84,13 +85,16 @@ interface class RookeryClient extends RookeryCalls {
     TokenSource? tokenSource,
     TokenSource? issuerToken,
     TokenSource? credentials,
+    Duration? timeout,
     Cancellation? cancellation,
   }) async {
     final session = await _start(
       _settings(config, tokenSource, issuerToken, credentials),
       tokenSource ?? issuerToken ?? credentials,
     );
-    await RookeryClient._(session).runBot(handler, cancellation: cancellation);
+    await RookeryClient._(
+      session,
+    ).runBot(handler, timeout: timeout, cancellation: cancellation);
   }
 
   static Json _settings(
@@ -156,8 +160,11 @@ interface class RookeryClient extends RookeryCalls {
 
   /// Does what [run] does with this open client, and closes it. The program may
   /// make calls meanwhile, but gets no events.
-  Future<void> runBot(MessageHandler handler, {Cancellation? cancellation}) =>
-      Bot(this, _session, handler).run(cancellation);
+  Future<void> runBot(
+    MessageHandler handler, {
+    Duration? timeout,
+    Cancellation? cancellation,
+  }) => Bot(this, _session, handler).run(timeout, cancellation);
 
   /// Ends the running calls, disconnects and closes the store, in which unsent
   /// messages stay.

@@ -72,9 +72,15 @@ final class TokenWanted extends Item {
 }
 
 final class HandlerWanted extends Item {
-  HandlerWanted(this.number, this.message, {required this.isQuiet});
+  HandlerWanted(
+    this.number,
+    this.message,
+    this.timeout, {
+    required this.isQuiet,
+  });
   final int number;
   final Json message;
+  final Duration timeout;
   final bool isQuiet;
 }
 

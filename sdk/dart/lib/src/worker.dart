@@ -99,6 +99,7 @@ final class Worker {
     {'handle': final int number} => HandlerWanted(
       number,
       asObject(item['message']),
+      Duration(milliseconds: asInt(item['timeout'])),
       isQuiet: item['quiet'] == true,
     ),
     {'log': final Json line} => Logged(

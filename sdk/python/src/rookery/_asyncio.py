@@ -100,17 +100,20 @@ class AsyncClient(AsyncCalls):
             if not self._session.closing:
                 raise
 
-    async def run(self, handler: Callable[[AsyncIncomingMessage], object]) -> None:
+    async def run(
+        self, handler: Callable[[AsyncIncomingMessage], object], *, timeout: Timeout = None
+    ) -> None:
         """Runs a bot: logs in or registers, and calls the handler for other users' messages.
 
         Up to 16 conversations are handled at once, each in order and in another task. A handler
-        that raises is called again until its message expires. Ctrl-C, SIGTERM and `close`
-        make it return; any other end raises. The client is then closed.
+        that raises is called again until its message expires. So is one that takes longer than
+        `timeout`, 5 minutes by default. Its task is then cancelled.
+        Ctrl-C, SIGTERM and `close` make it return; any other end raises. The client is then closed.
         """
 
         async def handle(item: dict[str, Any]) -> None:
-            with session.attempt(item):
-                attempt = Attempt(self._call, item["handle"])
+            attempt = Attempt(self._call, item["handle"])
+            with session.attempt(item, attempt.refusals):
                 await _finish(handler(AsyncIncomingMessage(**fields_of(item), _attempt=attempt)))
                 await _send_unawaited(attempt)
 
@@ -118,13 +121,15 @@ class AsyncClient(AsyncCalls):
             task = asyncio.create_task(handle(item))
             tasks.add(task)
             task.add_done_callback(tasks.discard)
+            timer = task.get_loop().call_later(item["timeout"] / 1000, task.cancel)
+            task.add_done_callback(lambda _: timer.cancel())
 
         session = self._session
         tasks: set[asyncio.Task[None]] = set()
         session.begin_run(handler, start)
         with stopping_on_signals(session.stop_run):
             try:
-                await self._call("run", {}, None)
+                await self._call("run", {"timeout": encode_duration("timeout", timeout)}, None)
             except ClosedError:
                 pass  # close was called
             finally:

@@ -112,17 +112,18 @@ class Client(Calls):
             if not (self._session.closing or self._session.ended):
                 raise
 
-    def run(self, handler: Callable[[IncomingMessage], object]) -> None:
+    def run(self, handler: Callable[[IncomingMessage], object], *, timeout: Timeout = None) -> None:
         """Runs a bot: logs in or registers, and calls the handler for other users' messages.
 
         Up to 16 conversations are handled at once, each in order and in another thread. A handler
-        that raises is called again until its message expires. Ctrl-C, SIGTERM and `close`
-        make it return; any other end raises. The client is then closed.
+        that raises is called again until its message expires. So is one that takes longer than
+        `timeout`, 5 minutes by default. Its thread then goes on, but cannot reply.
+        Ctrl-C, SIGTERM and `close` make it return; any other end raises. The client is then closed.
         """
 
         def handle(item: dict[str, Any]) -> None:
-            with session.attempt(item):
-                attempt = Attempt(self._call, item["handle"])
+            attempt = Attempt(self._call, item["handle"])
+            with session.attempt(item, attempt.refusals):
                 check_finished(handler(IncomingMessage(**fields_of(item), _attempt=attempt)))
 
         def start(item: dict[str, Any]) -> None:
@@ -135,7 +136,7 @@ class Client(Calls):
         with stopping_on_signals(session.stop_run):
             try:
                 self._runner = threading.get_ident()
-                self._call("run", {}, None)
+                self._call("run", {"timeout": encode_duration("timeout", timeout)}, None)
             except ClosedError:
                 pass  # close was called
             finally:

@@ -22,6 +22,7 @@ from uuid import UUID
 
 from ._codec import decode_message, decode_sent
 from ._values import Timeout, encode_duration, error
+from .errors import RookeryError
 from .models import Content, Message, Push, Sent
 
 
@@ -32,6 +33,15 @@ class Attempt:
     call: Callable[[str, dict[str, Any], Timeout], Any]
     number: int
     replies: list[Coroutine[Any, Any, Sent]] = field(default_factory=list)
+    refusals: list[RookeryError] = field(default_factory=list)  # of its replies
+
+    @contextmanager
+    def sending(self) -> Iterator[None]:
+        try:
+            yield
+        except RookeryError as refusal:
+            self.refusals.append(refusal)
+            raise
 
     def unstarted_replies(self) -> list[Coroutine[Any, Any, Sent]]:
         return [r for r in self.replies if inspect.getcoroutinestate(r) == inspect.CORO_CREATED]
@@ -82,13 +92,17 @@ class IncomingMessage(_Incoming):
         """
         options = _options(content, reply_to, ttl, push, mentions, media)
         if isinstance(content, str) or not isinstance(content, Iterable):
-            return decode_sent(self._ask("reply", timeout, content=content, **options)["result"])
+            return self._finish("reply", timeout, content=content, **options)
 
         reply = self._ask("startReply", timeout)["result"]
         for piece in content:
             if piece:
                 self._ask("addToReply", timeout, reply=reply, text=piece)
-        return decode_sent(self._ask("finishReply", timeout, reply=reply)["result"])
+        return self._finish("finishReply", timeout, reply=reply)
+
+    def _finish(self, name: str, timeout: Timeout, **args: object) -> Sent:
+        with self._own_attempt().sending():
+            return decode_sent(self._ask(name, timeout, **args)["result"])
 
 
 class AsyncIncomingMessage(_Incoming):
@@ -117,14 +131,17 @@ class AsyncIncomingMessage(_Incoming):
 
     async def _send(self, content: object, options: dict[str, object], timeout: Timeout) -> Sent:
         if isinstance(content, str) or not isinstance(content, Iterable | AsyncIterable):
-            answer = await self._ask("reply", timeout, content=content, **options)
-            return decode_sent(answer["result"])
+            return await self._finish("reply", timeout, content=content, **options)
 
         reply = (await self._ask("startReply", timeout))["result"]
         async for piece in content if isinstance(content, AsyncIterable) else _each(content):
             if piece:
                 await self._ask("addToReply", timeout, reply=reply, text=piece)
-        return decode_sent((await self._ask("finishReply", timeout, reply=reply))["result"])
+        return await self._finish("finishReply", timeout, reply=reply)
+
+    async def _finish(self, name: str, timeout: Timeout, **args: object) -> Sent:
+        with self._own_attempt().sending():
+            return decode_sent((await self._ask(name, timeout, **args))["result"])
 
 
 async def _each(pieces: Iterable[str | None]) -> AsyncIterable[str | None]:

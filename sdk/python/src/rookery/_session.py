@@ -163,7 +163,7 @@ class Session:
         return self.start_handler is not None and _handling.get() is self
 
     @contextmanager
-    def attempt(self, item: dict[str, Any]) -> Iterator[None]:
+    def attempt(self, item: dict[str, Any], refusals: list[RookeryError]) -> Iterator[None]:
         """Reports the outcome of a bot's handler to the library, and logs its exception."""
         _handling.set(self)
         failure = code = reason = ""
@@ -178,7 +178,9 @@ class Session:
             failure = type(cause).__name__
             if isinstance(cause, RookeryError):
                 code, reason = cause.code, cause.reason
-            if not self.closing and not item.get("quiet"):
+            if cause in refusals:  # the library logs it
+                failure = str(cause)
+            elif not self.closing and not item.get("quiet"):
                 _log.exception("the handler has raised for message %s", item["message"]["id"])
         with suppress(RookeryError):  # the handle is closed
             number = item["handle"]

@@ -23,7 +23,7 @@ const deleteKeys = "DELETE FROM rookery_records WHERE key IN (SELECT value FROM 
 const putRows = "INSERT OR REPLACE INTO rookery_records SELECT json_extract(value, '$[0]'), json_extract(value, '$[1]') FROM json_each(?)";
 
 /** These records have a message's content. Deleting a message for everyone replaces its record, and always deletes its file's. */
-const contentKeys = [keys.outbox, keys.aside, `${keys.chats}message/`, `${keys.chats}file/`];
+const contentKeys = [keys.outbox, keys.botTask, `${keys.chats}message/`, `${keys.chats}file/`];
 
 /** Sorts after every character of a stored key. */
 const lastCharacter = "\ud7ff";

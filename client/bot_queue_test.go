@@ -9,11 +9,13 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+	"weak"
 
 	"google.golang.org/protobuf/types/known/durationpb"
 
@@ -44,6 +46,7 @@ type outageBot struct {
 	seen, log notes
 	isDown    atomic.Bool
 	attempts  atomic.Int64
+	endsAfter atomic.Int64 // the number of the outage's last attempt, or 0
 }
 
 func startOutageBot(t *testing.T, store Store, rest fakeREST) *outageBot {
@@ -54,7 +57,7 @@ func startOutageBotAt(s *fakeServer, store Store, rest fakeREST) *outageBot {
 	t, b := s.t, &outageBot{t: s.t}
 	c := connectTo(t, s, Config{Store: store, HTTPClient: &http.Client{Transport: rest}, Logger: b.log.logger()})
 	stop := startBot(t, c, func(_ context.Context, m *Incoming) error {
-		if b.attempts.Add(1); b.isDown.Load() || strings.HasPrefix(m.Text(), "bad") {
+		if b.attempts.Add(1) <= b.endsAfter.Load() || b.isDown.Load() || strings.HasPrefix(m.Text(), "bad") {
 			return errors.New("the database is down")
 		}
 		fmt.Fprint(&b.seen, m.Text(), " ")
@@ -85,13 +88,13 @@ func (b *outageBot) after(d time.Duration, handled string, acked uint64) {
 	}
 }
 
-// setAside returns the ids of the messages that a store has.
-func setAside(t *testing.T, store Store) (ids string) {
+// storedIDs returns the ids of the messages that a store has.
+func storedIDs(t *testing.T, store Store) (ids string) {
 	t.Helper()
 	records, _ := store.Load(t.Context())
 	for _, r := range records {
 		var saved task
-		if strings.HasPrefix(r.Key, keyAside) && json.Unmarshal(r.Value, &saved) == nil {
+		if strings.HasPrefix(r.Key, keyTask) && json.Unmarshal(r.Value, &saved) == nil {
 			ids += saved.Message.ID + " "
 		}
 	}
@@ -108,18 +111,31 @@ func TestBotOutlastsAnOutageInOrder(t *testing.T) {
 		for i := range uint64(5) {
 			b.conn.send(deliverFrame(1+i, fmt.Sprint("m", i)))
 		}
-		b.after(time.Hour, "", 0)
+		b.after(2*time.Hour, "", 0)
 		b.isDown.Store(false)
 		b.conn.send(deliverFrame(6, "new"))
 		b.after(time.Second, "m0 m1 m2 m3 m4 new", 6)
-		if left := setAside(t, store); left != "" {
+		if left := storedIDs(t, store); left != "" {
 			t.Errorf("the store still has %s", left)
 		}
 	})
 }
 
-// A run of failing messages holds up neither other conversations nor its own.
-func TestBotSetsFailingMessagesAside(t *testing.T) {
+// No later message is tried while nothing shows that the handler works, so it does not matter after which attempt the outage ends.
+func TestOutageKeepsTheOrderWheneverItEnds(t *testing.T) {
+	for attempts := range int64(16) {
+		synctest.Test(t, func(t *testing.T) {
+			b := startOutageBot(t, linked(t), answeringREST())
+			defer b.stop()
+			b.endsAfter.Store(attempts)
+			b.conn.send(deliverFrame(1, "one"), deliverFrame(2, "two"), deliverFrame(3, "three"))
+			b.after(30*time.Minute, "one two three", 3)
+		})
+	}
+}
+
+// A run of poison messages holds up no other conversation. It holds up its own until the handler has succeeded for another message.
+func TestPoisonMessagesLetOthersPass(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := linked(t)
 		b := startOutageBot(t, store, answeringREST())
@@ -127,13 +143,26 @@ func TestBotSetsFailingMessagesAside(t *testing.T) {
 		for i := range uint64(300) {
 			b.conn.send(deliverFrame(1+i, fmt.Sprint("bad", i)))
 		}
-		b.conn.send(messageFrom("carol", 301, "other"))
-		b.after(time.Second, "other", 301)
-		b.conn.send(deliverFrame(302, "same"))
+		b.conn.send(deliverFrame(301, "same"))
+		<-time.After(5 * time.Second)
+		b.conn.send(messageFrom("carol", 302, "other"))
 		b.after(time.Second, "other same", 302)
-		if got := len(strings.Fields(setAside(t, store))); got != 300 {
-			t.Errorf("%d messages are set aside", got)
+		b.conn.send(deliverFrame(303, "later"))
+		b.after(time.Second, "other same later", 303)
+		if got := len(strings.Fields(storedIDs(t, store))); got != 300 {
+			t.Errorf("%d messages are stored", got)
 		}
+	})
+}
+
+// A bot with a single conversation never sees another message succeed.
+func TestPoisonMessageHoldsItsConversationForAnHourAtMost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := startOutageBot(t, linked(t), answeringREST())
+		defer b.stop()
+		b.conn.send(deliverFrame(1, "bad"), deliverFrame(2, "good"))
+		b.after(59*time.Minute, "", 0)
+		b.after(2*time.Minute, "good", 2)
 	})
 }
 
@@ -153,24 +182,21 @@ func TestBotKeepsAMessageForOverADay(t *testing.T) {
 	})
 }
 
-// A message waits in the store as long as on the server. A partition costs no message, however long it lasts.
+// A message waits in the store as long as on the server.
 func TestBotDropsAMessageAfterTheTimeToLive(t *testing.T) {
 	const day = 24 * time.Hour
 	for name, test := range map[string]struct {
 		age, timeToLive time.Duration
-		status          int
 		left            string
 	}{
-		"within the default": {29 * day, 0, http.StatusOK, "bad"},
-		"beyond the default": {31 * day, 0, http.StatusOK, ""},
-		"a longer setting":   {31 * day, 90 * day, http.StatusOK, "bad"},
-		"a shorter setting":  {2 * time.Hour, time.Hour, http.StatusOK, ""},
-		"a partition":        {31 * day, 30 * day, http.StatusServiceUnavailable, "bad"},
+		"within the default": {29 * day, 0, "bad"},
+		"beyond the default": {31 * day, 0, ""},
+		"a longer setting":   {31 * day, 90 * day, "bad"},
+		"a shorter setting":  {2 * time.Hour, time.Hour, ""},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s, store, rest := newFakeServer(t), linked(t), answeringREST()
 			s.timeToLive = durationpb.New(test.timeToLive)
-			rest["GET /v1/users/bob"] = func(string) (int, string) { return test.status, `{"code":"unavailable"}` }
 			b := startOutageBot(t, store, rest)
 			b.conn.send(deliverFrame(1, "bad"))
 			b.after(time.Second, "", 0)
@@ -181,7 +207,7 @@ func TestBotDropsAMessageAfterTheTimeToLive(t *testing.T) {
 			defer b.stop()
 			b.after(time.Hour, "", 0)
 			isLogged := strings.Contains(b.log.settled(), "is dropped")
-			if left := setAside(t, store); left != test.left || isLogged != (left == "") || b.attempts.Load() < botAttempts {
+			if left := storedIDs(t, store); left != test.left || isLogged != (left == "") || b.attempts.Load() == 0 {
 				t.Errorf("%s: after %d attempts, the store has %q; logged: %v", name, b.attempts.Load(), left, isLogged)
 			}
 		})
@@ -202,8 +228,8 @@ func TestBotDropsAMessageAtTheEndOfItsTTL(t *testing.T) {
 		b = startOutageBot(t, store, answeringREST())
 		defer b.stop()
 		for _, want := range []string{"bad", ""} {
-			if b.after(40*time.Second, "", 0); setAside(t, store) != want {
-				t.Errorf("the store has %q, want %q", setAside(t, store), want)
+			if b.after(40*time.Second, "", 0); storedIDs(t, store) != want {
+				t.Errorf("the store has %q, want %q", storedIDs(t, store), want)
 			}
 		}
 	})
@@ -227,8 +253,23 @@ func TestBotHandlesARestoredMessageOnce(t *testing.T) {
 	})
 }
 
-// testdata/aside.store was written against the fake server. A bot had set aside "kept", and had acked it.
-func TestStoreWithAMessageSetAsideOpens(t *testing.T) {
+// Up to 64 MiB of messages can come from the store, and must not stay in memory once they are handled.
+func TestBotReleasesRestoredMessages(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := connectTo(t, newFakeServer(t), Config{Store: openFixture(t, "aside.store")})
+		defer c.Close()
+		q, _ := loadQueue(c)
+		message := weak.Make(q.tasks[With("bob")][0].Message)
+		q.succeed(q.tasks[With("bob")][0], time.Now())
+		if runtime.GC(); message.Value() != nil {
+			t.Error("the message is still in memory")
+		}
+		runtime.KeepAlive(q)
+	})
+}
+
+// Release 0.9 wrote testdata/aside.store against the fake server. Its handler had failed for "kept", which it had acked.
+func TestStoreWithARetryQueueOpens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := startOutageBot(t, openFixture(t, "aside.store"), answeringREST())
 		defer b.stop()
@@ -259,25 +300,25 @@ func TestBotForgetsDeletedAndDisappearedMessages(t *testing.T) {
 		say("bob", InGroup(team), "edit", "secret", `{"edit":{"text":"new"}}`)
 		say("carol", InGroup(team), "forged", "secret", `{"delete":{}}`)
 		b.after(time.Second, "", 0)
-		if got := strings.Fields(setAside(t, store)); len(got) != 4 {
+		if got := strings.Fields(storedIDs(t, store)); len(got) != 4 {
 			t.Errorf("after another user's deletion, the store has %s", got)
 		}
 		say("bob", InGroup(team), "deletion", "secret", `{"delete":{}}`)
 		b.after(time.Minute, "", 3)
-		if got := setAside(t, store); got != "forged deletion" {
+		if got := storedIDs(t, store); got != "forged deletion" {
 			t.Errorf("in the end, the store has %s", got)
 		}
 	})
 }
 
 // The file is a journal, which keeps a deleted record until it is rewritten.
-func TestTextThatWasSetAsideLeavesTheFile(t *testing.T) {
+func TestTextOfTheRetryQueueLeavesTheFile(t *testing.T) {
 	for _, isUnlinked := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			s, store := newFakeServer(t), openFixture(t, "aside.store")
 			c := connectTo(t, s, Config{Store: store})
 			conn := s.greet()
-			a, _ := loadAside(c)
+			a, _ := loadQueue(c)
 			if isUnlinked {
 				conn.closeBy(4103, "unlinked")
 			} else {
@@ -293,7 +334,7 @@ func TestTextThatWasSetAsideLeavesTheFile(t *testing.T) {
 }
 
 // The server cannot see an encrypted chat's timer, and can forge only what is not encrypted.
-func TestAsideInAnEncryptedChat(t *testing.T) {
+func TestRetryQueueInAnEncryptedChat(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := linked(t)
 		c := connectTo(t, newFakeServer(t), Config{Store: store})
@@ -301,65 +342,72 @@ func TestAsideInAnEncryptedChat(t *testing.T) {
 		message := func(p Protection, kind Kind, payload string) *Message {
 			return &Message{ID: payload, From: Device{User: "bob"}, Conversation: With("bob"), Time: Time(time.Now().UnixMilli() << 16), Kind: kind, Payload: []byte(payload), Protection: p, ReplyTo: "secret"}
 		}
-		a, _ := loadAside(c)
+		a, _ := loadQueue(c)
 		a.apply(message(Encrypted, KindControl, `{"timer":{"seconds":60}}`))
-		a, _ = loadAside(c)
+		a, _ = loadQueue(c)
 		a.apply(message(Downgraded, KindControl, `{"timer":{"seconds":1}}`))
 		<-time.After(time.Second) // a timer applies to later messages
-		a.add(&task{Message: message(Encrypted, KindText, "secret")}, 0)
+		a.add(message(Encrypted, KindText, "secret"), 1)
+		a.fail(a.unacked[0], nil, time.Time{}, time.Hour)
 		a.apply(message(Downgraded, KindControl, `{"delete":{}}`))
 		for _, want := range []string{"secret", ""} {
 			<-time.After(40 * time.Second)
-			if a.expire(); setAside(t, store) != want {
-				t.Errorf("the store has %q, want %q", setAside(t, store), want)
+			if a.expire(); storedIDs(t, store) != want {
+				t.Errorf("the store has %q, want %q", storedIDs(t, store), want)
 			}
 		}
 	})
 }
 
-// fullAside has 64 messages of a MiB from so many users. Each is a day old, and in a group of its own.
-func fullAside(t *testing.T, users int) (a *aside, tasks []*task) {
+// fullQueue has 64 messages of a MiB from so many users. Each is in a group of its own, and has just failed for the first time.
+// hasRoom reports whether the queue stores another user's message.
+func fullQueue(t *testing.T, users int) (q *queue, tasks []*task, hasRoom func() bool) {
 	c := connectTo(t, newFakeServer(t), Config{Logger: (&notes{}).logger()})
 	t.Cleanup(func() { _ = c.Close() })
-	a, _ = loadAside(c)
-	for i := range 64 {
-		m := &Message{From: Device{User: fmt.Sprint("user", i%users)}, Conversation: InGroup(fmt.Sprint("g_", i))}
-		tasks = append(tasks, &task{Message: m, Since: time.Now().Add(-asideTrial), key: fmt.Sprintf("%s%016d", keyAside, i)})
-		a.insertLocked(tasks[i], 1<<20)
+	q, _ = loadQueue(c)
+	for i := range uint64(64) {
+		m := &Message{From: Device{User: fmt.Sprint("user", int(i)%users)}, Conversation: InGroup(fmt.Sprint("g_", i))}
+		tasks = append(tasks, &task{Message: m, Since: time.Now(), number: 1 + i})
+		q.insert(tasks[i])
+		q.resize(tasks[i], 1<<20)
 	}
-	a.count = 64
-	return a, tasks
+	q.add(&Message{From: Device{User: "bob"}, Conversation: With("bob")}, 1)
+	other := q.unacked[0]
+	return q, tasks, func() bool { return q.store(other) }
 }
 
-// A user who fills much of the room loses a message, and cannot stop the bot by writing in many groups.
-func TestAsideIsBounded(t *testing.T) {
-	for users, wantRoom := range map[int]bool{2: true, 16: false} {
+// A user who floods the queue with poison loses their own messages, in whichever groups. An outage costs no message.
+func TestFloodPushesOutNobodyElse(t *testing.T) {
+	for users, wantRoom := range map[int]bool{3: true, 16: false} {
 		synctest.Test(t, func(t *testing.T) {
-			a, tasks := fullAside(t, users)
-			hasRoom := a.add(&task{Message: &Message{Conversation: With("bob")}}, 0)
-			if hasRoom != wantRoom || a.hasLocked(tasks[0]) == wantRoom || a.size > asideCapacity {
-				t.Errorf("with %d users, add returns %v, and the size is %d", users, hasRoom, a.size)
+			q, tasks, hasRoom := fullQueue(t, users)
+			if q.fail(tasks[0], nil, time.Time{}, defaultTimeToLive); hasRoom() {
+				t.Errorf("with %d users, an outage has cost a message", users)
+			}
+			q.fail(tasks[0], nil, time.Now().Add(time.Second), defaultTimeToLive)
+			if hasRoom() != wantRoom || tasks[63].isDone != wantRoom || q.size > queueCapacity {
+				t.Errorf("with %d users, want room: %v; the size is %d", users, wantRoom, q.size)
 			}
 		})
 	}
 }
 
-// Messages that always fail add up over weeks, and must not stop a bot that works. An outage and its end cost no message.
-func TestFullAsideDropsWhatFailsAlone(t *testing.T) {
+// Poison messages add up over weeks, and must not stop a bot that works. A long outage and its end cost no message.
+func TestFullQueueDropsOldPoison(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, tasks := fullAside(t, 16)
+		q, tasks, hasRoom := fullQueue(t, 16)
 		check := func(when string, wantRoom bool) {
-			if a.add(&task{Message: &Message{Conversation: With("bob")}}, 0) != wantRoom || a.hasLocked(tasks[5]) == wantRoom {
+			if hasRoom() != wantRoom || tasks[5].isDone != wantRoom {
 				t.Errorf("%s, want room: %v", when, wantRoom)
 			}
 		}
-		a.succeededAt = tasks[5].Since
-		a.postpone(tasks[5])
+		tasks[5].Since, tasks[9].Since = time.Now().Add(-poisonRetention), time.Now().Add(-poisonRetention)
+		q.fail(tasks[5], nil, time.Time{}, defaultTimeToLive)
 		check("in an outage", false)
-		a.noteSuccess()
+		q.succeededAt = time.Now()
 		check("at the end of an outage", false)
-		a.postpone(tasks[9])
-		a.postpone(tasks[5])
+		q.fail(tasks[9], nil, q.succeededAt, defaultTimeToLive)
+		q.fail(tasks[5], nil, q.succeededAt, defaultTimeToLive)
 		check("after another failure", true)
 	})
 }
@@ -382,7 +430,7 @@ func TestBotBehindAProxyThatRefusesUploads(t *testing.T) {
 		for seq := uint64(1); seq <= 320; seq++ {
 			conn.send(messageFrom(map[bool]string{true: "bob", false: "carol"}[seq <= 20], seq, fmt.Sprint(seq)))
 		}
-		if acked, got := conn.keepUnavailable(60), len(seen.settled()); acked != 320 || got != 300 {
+		if acked, got := conn.keepUnavailable(180), len(seen.settled()); acked != 320 || got != 300 {
 			t.Errorf("acked %d, and handled %d", acked, got)
 		}
 		if got := log.settled(); !strings.Contains(got, "a proxy") || strings.Contains(got, "unavailable") {
@@ -394,40 +442,9 @@ func TestBotBehindAProxyThatRefusesUploads(t *testing.T) {
 	})
 }
 
-// Handlers that repeat a failing upload must not take all the places.
-func TestFailingUploadsOfManyUsersHoldUpNobody(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s, seen, rest := newFakeServer(t), &notes{}, answeringREST()
-		rest["POST /v1/media"] = func(string) (int, string) { return http.StatusInternalServerError, "<html>" }
-		c := connectTo(t, s, Config{HTTPClient: &http.Client{Transport: rest}, Logger: (&notes{}).logger()})
-		defer c.Close()
-		stop := startBot(t, c, func(ctx context.Context, m *Incoming) (err error) {
-			if m.From.User == "carol" {
-				fmt.Fprint(seen, ".")
-			} else {
-				_, err = c.Attach(ctx, m.Conversation, Attachment{Kind: KindDocument, Data: strings.NewReader("file"), Size: 4})
-			}
-			return err
-		})
-		conn := s.greet()
-		for seq := uint64(1); seq <= 18; seq++ {
-			conn.send(messageFrom(fmt.Sprint("user", seq), seq, "file"))
-		}
-		synctest.Wait()
-		conn.send(messageFrom("carol", 19, "text"))
-		if conn.keepUnavailable(3); seen.settled() != "." {
-			t.Error("the text still waits")
-		}
-		if err := stop(); err != nil {
-			t.Error(err)
-		}
-	})
-}
-
-// answeringREST answers the calls with which a bot asks whether its server is available.
+// answeringREST answers the call with which a bot looks for other copies.
 func answeringREST() fakeREST {
-	answer := func(string) (int, string) { return http.StatusOK, "{}" }
-	return fakeREST{"GET /v1/devices": answer, "GET /v1/users/bob": answer}
+	return fakeREST{"GET /v1/devices": func(string) (int, string) { return http.StatusOK, "{}" }}
 }
 
 // A handler that waited for one peer's shard would in time stop the whole bot.
@@ -443,6 +460,49 @@ func TestBotLeavesStalledRepliesQueued(t *testing.T) {
 		conn.send(messageFrom("bob", 1, "one"), messageFrom("bob", 2, "two"))
 		if acked := conn.keepUnavailable(60); acked != 2 || len(c.Unsent()) != 2 {
 			t.Errorf("acked %d, with %d replies queued", acked, len(c.Unsent()))
+		}
+		if err := errors.Join(stop(), c.Close()); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+// A full mailbox can outlast any number of messages, so their replies must neither fill the outbox nor be lost.
+func TestFullMailboxHoldsOnlyItsConversation(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, seen := newFakeServer(t), &notes{}
+		c := connectTo(t, s, Config{QueueLimit: 2, Logger: (&notes{}).logger()})
+		stop := startBot(t, c, func(ctx context.Context, m *Incoming) error {
+			fmt.Fprint(seen, m.Text(), " ")
+			for range map[string]int{"one": 3}[m.Text()] { // beyond the limit of the outbox
+				_, _ = c.Queue(ctx, Text("bob", "more"))
+			}
+			_, err := m.Reply(ctx, m.Text())
+			return err
+		})
+		conn := s.greet()
+		serve := func(isFull bool) {
+			for range 40 {
+				<-time.After(time.Second)
+				conn.send(&clientpb.ServerFrame{Body: &clientpb.ServerFrame_Pong{Pong: &clientpb.Pong{}}})
+				for _, f := range conn.written() {
+					if send := f.GetSend(); isFull && send.GetTo().GetUser() == "bob" {
+						conn.send(&clientpb.ServerFrame{Body: &clientpb.ServerFrame_Error{Error: &clientpb.Error{Id: send.GetId(), Code: "mailbox_full", Retryable: new(true)}}})
+					} else if send != nil {
+						conn.send(sentFrame(send.GetId()))
+					}
+				}
+			}
+		}
+		conn.send(deliverFrame(1, "one"))
+		synctest.Wait()
+		conn.send(deliverFrame(2, "two"), deliverFrame(3, "three"), messageFrom("carol", 4, "other"))
+		if serve(true); seen.settled() != "one other " {
+			t.Errorf("with a full mailbox, handled %q", seen.settled())
+		}
+		serve(false)
+		if serve(false); seen.settled() != "one other two three " || len(c.Unsent()) != 0 {
+			t.Errorf("afterwards, handled %q, and %d replies wait", seen.settled(), len(c.Unsent()))
 		}
 		if err := errors.Join(stop(), c.Close()); err != nil {
 			t.Error(err)

@@ -1,0 +1,111 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/bits"
+	"runtime/debug"
+	"time"
+
+	"github.com/rookery-im/rookery/client/internal/core"
+)
+
+const (
+	botLogged         = 8                   // failures of a message; of the later ones, only the 16th, the 32nd and so on are logged
+	defaultTimeToLive = 30 * 24 * time.Hour // for a server whose welcome has none
+)
+
+// work gives a conversation's due task to the handler. If the task waits behind head, head goes first.
+func (b *bot) work(head, due *task) {
+	conv, succeededAt := due.Message.Conversation, b.queue.lastSuccess()
+	if b.queue.lacksTimers(conv) {
+		if timers, err := b.client.Timers(b.accepting, conv); err == nil {
+			b.queue.setTimers(conv, timers)
+		}
+	}
+	var isMailboxFull bool
+	var timeToLive time.Duration
+	b.client.inspect(func(m *core.Machine) {
+		isMailboxFull, timeToLive = m.IsMailboxFull(conv.proto()), cmp.Or(m.TimeToLive(), defaultTimeToLive)
+	})
+
+	for _, t := range []*task{head, due} {
+		if b.ending() || t == nil {
+			continue
+		}
+		if !b.queue.isLive(t) {
+			return
+		}
+		began := time.Now()
+		var replies []string
+		var isDone bool
+		if !isMailboxFull { // or the replies would pile up in the outbox
+			replies, isDone = b.attempt(t)
+		}
+		if isDone {
+			b.queue.succeed(t, began)
+			return
+		}
+		if !b.ending() {
+			b.queue.fail(t, replies, succeededAt, timeToLive)
+		}
+	}
+}
+
+// attempt calls the handler once, and logs a failure. It returns the ids of the call's new replies.
+func (b *bot) attempt(t *task) (replies []string, isDone bool) {
+	t.attempts++
+	m, isQuiet := t.Message, t.attempts > botLogged && bits.OnesCount(t.attempts) > 1
+	incoming := &Incoming{Message: m, Client: b.client, Quiet: isQuiet, leftOut: t.Replies}
+	defer incoming.endDrafts()
+
+	err := b.call(incoming)
+	if incoming.isFinal(err) {
+		b.client.log().Warn("a message is dropped, because its reply can never be sent", "conversation", m.Conversation, "id", m.ID, "err", err)
+		return nil, true
+	}
+	if err != nil && !isQuiet && !b.ending() {
+		b.client.log().Warn("the handler has failed, and will be retried", "conversation", m.Conversation, "id", m.ID, "err", err)
+	}
+	for id := range incoming.queued.Range {
+		replies = append(replies, fmt.Sprint(id))
+	}
+	return replies, err == nil
+}
+
+// call returns at the timeout, even if the handler does not.
+func (b *bot) call(m *Incoming) (err error) {
+	ctx, cancel := context.WithTimeout(b.handling, b.timeout)
+	defer cancel()
+	result := make(chan error, 1)
+	go func() {
+		failure := errors.New("the handler has ended its goroutine")
+		defer func() {
+			if p := recover(); p != nil {
+				failure = fmt.Errorf("panic: %v\n%s", p, debug.Stack())
+			}
+			result <- failure
+		}()
+		failure = b.handle(ctx, m)
+	}()
+
+	select {
+	case err = <-result:
+	case <-ctx.Done():
+		if b.handling.Err() != nil { // the run ends, and gives the handler a moment to return
+			err = <-result
+		}
+	}
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		m.timedOut.Store(true)
+		return fmt.Errorf("it has exceeded its timeout of %v", b.timeout)
+	}
+	return err
+}
+
+// inspect runs a function on the client's loop, unless the client is closed.
+func (c *Client) inspect(look func(*core.Machine)) {
+	_, _ = c.request(context.Background(), request{inspect: look})
+}

@@ -1,0 +1,123 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/rookery-im/rookery/client/internal/core"
+)
+
+// A message leaves a bot's store when it is deleted, when it disappears, and when its sender's TTL ends.
+
+func isDeletionOrTimer(m *Message) bool {
+	if m.Kind != KindControl {
+		return false
+	}
+	content, _ := m.Content()
+	return content.GetDelete() != nil || content.GetTimer() != nil
+}
+
+func isEncryptedDirect(m *Message) bool { return m.Protection != Plain && m.Conversation.User != "" }
+
+// apply obeys a deletion, and notes a direct chat's timer.
+func (q *queue) apply(m *Message) {
+	if !isDeletionOrTimer(m) {
+		return
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	isTrusted, user := m.Protection == Plain || m.Protection == Encrypted, m.Conversation.User
+	if content, _ := m.Content(); content.GetTimer() != nil {
+		if isTrusted && user != "" {
+			_ = q.client.submit(context.Background(), "run", core.KeepTimer{User: user, Seconds: content.GetTimer().GetSeconds(), Time: uint64(m.Time)})
+		}
+		return
+	}
+
+	for _, t := range slices.Clone(q.tasks[m.Conversation]) {
+		target := t.Message
+		content, _ := target.Content()
+		isMeant := target.ID == m.ReplyTo || content.GetEdit() != nil && target.ReplyTo == m.ReplyTo
+		byAuthor := target.From.User == m.From.User && (isTrusted || target.Protection == m.Protection)
+		byAdmin := m.Protection == Encrypted && m.RemovedBy != ""
+		if t.isDeleted = t.isDeleted || isMeant && (byAuthor || byAdmin); t.isDeleted && t.isStored() {
+			q.remove(t)
+		}
+	}
+}
+
+// notedTimer returns the timer of a message in an encrypted direct chat, or nil.
+func (q *queue) notedTimer(m *Message) (seconds *uint32) {
+	if isEncryptedDirect(m) && !isDeletionOrTimer(m) {
+		q.client.inspect(func(machine *core.Machine) { seconds = machine.DirectTimer(m.Conversation.User, uint64(m.Time)) })
+	}
+	return seconds
+}
+
+// lacksTimers reports whether only the server knows the timer of one of a conversation's stored messages.
+func (q *queue) lacksTimers(conv Conversation) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return slices.ContainsFunc(q.tasks[conv], func(t *task) bool { return t.isStored() && t.Timer == nil })
+}
+
+func (q *queue) setTimers(conv Conversation, timers Timers) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, t := range q.tasks[conv] {
+		if t.isStored() && t.Timer == nil {
+			seconds, _ := timers.At(t.Message.Time)
+			q.setTimer(t, seconds)
+		}
+	}
+}
+
+func (q *queue) setTimer(t *task, seconds uint32) {
+	was := cmp.Or(t.Timer, new(uint32(0)))
+	if t.Timer = &seconds; seconds != *was {
+		q.write(t.record())
+	}
+}
+
+// isLive reports whether a task is still in the queue, after a last look at its timer.
+func (q *queue) isLive(t *task) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if t.isStored() {
+		// The answer to the bot's own change of the timer can arrive after a later message.
+		if seconds := q.notedTimer(t.Message); seconds != nil {
+			q.setTimer(t, *seconds)
+		}
+		q.dropExpired([]*task{t})
+	}
+	return !t.isDone
+}
+
+// end returns when the message disappears or its sender's TTL ends, or 0.
+func (t *task) end() Time {
+	m := t.Message
+	if t.Timer == nil || *t.Timer == 0 {
+		return m.Expires
+	}
+	disappears := m.Time + Time(*t.Timer)*1000<<16
+	return min(disappears, cmp.Or(m.Expires, disappears))
+}
+
+// expire removes the stored messages that have disappeared, or whose TTL has ended.
+func (q *queue) expire() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.dropExpired(slices.Concat(slices.Collect(maps.Values(q.tasks))...))
+}
+
+func (q *queue) dropExpired(tasks []*task) {
+	now := cmp.Or(q.client.ServerTime(), time.Now())
+	for _, t := range tasks {
+		if end := t.end(); t.isStored() && end != 0 && !now.Before(end.Wall()) {
+			q.drop(t, "its ttl or timer has ended")
+		}
+	}
+}
