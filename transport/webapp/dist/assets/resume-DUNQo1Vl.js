@@ -1,1 +1,0 @@
-import{DeleteAccount as e}from"./account-BdLFOajK.js";import{jr as i,qn as r}from"./main-B9FNpeRW.js";import{n,t}from"./provider-DD2STTR3.js";async function a(a){let o=n();o?.attempt?.purpose===`delete`&&r(i(e,{issuerToken:(await t(a,o)).issuerToken}))}export{a as resume};

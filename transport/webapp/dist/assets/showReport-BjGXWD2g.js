@@ -1,2 +1,0 @@
-const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["./Report-Bs3pEXfJ.js","./main-B9FNpeRW.js","./rolldown-runtime-BLXQ4ufn.js","./index-B21GS4S-.js","./main-zljzJ4Ir.css","./parts-S_hjb3IL.js","./parts-BWE6nTQJ.css"])))=>i.map(i=>d[i]);
-import{r,t}from"./index-B21GS4S-.js";import{Un as n,jr as e,nn as i,qn as a}from"./main-B9FNpeRW.js";var o=i(()=>r().then(()=>t(()=>import(`./Report-Bs3pEXfJ.js`),__vite__mapDeps([0,1,2,3,4,5,6]),import.meta.url)).then(r=>r.Report),n);function s(r,t,n){a(e(o,{user:r,chat:t,message:n}))}export{s as t};
