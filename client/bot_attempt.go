@@ -15,6 +15,7 @@ import (
 const (
 	botLogged         = 8                   // failures of a message; of the later ones, only the 16th, the 32nd and so on are logged
 	defaultTimeToLive = 30 * 24 * time.Hour // for a server whose welcome has none
+	groupCheckTimeout = 5 * time.Second
 )
 
 // work gives a conversation's due task to the handler. If the task waits behind head, head goes first.
@@ -62,7 +63,7 @@ func (b *bot) attempt(t *task) (replies []string, isDone bool) {
 	defer incoming.endDrafts()
 
 	err := b.call(incoming)
-	if incoming.isFinal(err) {
+	if incoming.isFinal(err) || b.hasLostGroup(m.Conversation, err) {
 		b.client.log().Warn("a message is dropped, because its reply can never be sent", "conversation", m.Conversation, "id", m.ID, "err", err)
 		return nil, true
 	}
@@ -73,6 +74,25 @@ func (b *bot) attempt(t *task) (replies []string, isDone bool) {
 		replies = append(replies, fmt.Sprint(id))
 	}
 	return replies, err == nil
+}
+
+// hasLostGroup reports whether a handler has failed with a refusal, in a group that is closed, is gone
+// or no longer has the bot. Such a handler may never get as far as its reply.
+func (b *bot) hasLostGroup(conv Conversation, failure error) bool {
+	isGone := func(err error) bool { return errors.Is(err, ErrNotFound) || errors.Is(err, ErrPermissionDenied) }
+	refusal, ok := errors.AsType[*Error](failure)
+	isRefused := ok && (isGone(refusal) || refusal.Reason == ReasonGroupClosed)
+	if !isRefused || conv.Group == "" {
+		return false
+	}
+
+	ctx, cancel := context.WithTimeout(b.handling, groupCheckTimeout)
+	defer cancel()
+	if _, err := b.client.Devices(ctx); err != nil { // a proxy without a server may answer every request with 404
+		return false
+	}
+	group, err := b.client.Group(ctx, conv.Group)
+	return group.Closed || isGone(err)
 }
 
 // call returns at the timeout, even if the handler does not.

@@ -462,3 +462,41 @@ func TestHungHandlersHoldUpNoOtherUser(t *testing.T) {
 		}
 	})
 }
+
+// Only the server's word about the group ends the attempts, and only after a refusal.
+func TestBotDropsAMessageOfAFormerGroup(t *testing.T) {
+	const group = "g_aaaaaaaaaaaaaaaaaaaaaaaaaa"
+	refusal := &Error{Code: ErrPermissionDenied}
+	for name, test := range map[string]struct {
+		failure         error
+		devices, status int
+		body            string
+		isDropped       bool
+	}{
+		"closed":      {refusal, 200, 200, `{"closed":true}`, true},
+		"deleted":     {&Error{Code: ErrNotFound}, 200, 404, `{"code":"not_found"}`, true},
+		"removed":     {refusal, 200, 403, `{"code":"permission_denied"}`, true},
+		"open":        {refusal, 200, 200, `{}`, false},
+		"own failure": {errors.New("the database is down"), 200, 200, `{"closed":true}`, false},
+		"proxy":       {refusal, 404, 404, `{"code":"not_found"}`, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s, log := newFakeServer(t), &notes{}
+			rest := fakeREST{
+				"GET /v1/devices":         func(string) (int, string) { return test.devices, "{}" },
+				"GET /v1/groups/" + group: func(string) (int, string) { return test.status, test.body },
+			}
+			c := connectTo(t, s, Config{Store: linked(t), HTTPClient: &http.Client{Transport: rest}, Logger: log.logger()})
+			stop := startBot(t, c, func(context.Context, *Incoming) error { return test.failure })
+			frame := messageFrom("bob", 1, "where?")
+			frame.GetDeliver().Conversation = Conversation{Group: group}.proto()
+			s.greet().send(frame)
+			if got := log.settled(); strings.Contains(got, "is dropped") != test.isDropped || strings.Contains(got, "has failed") == test.isDropped {
+				t.Errorf("%s: logged %q", name, got)
+			}
+			if err := errors.Join(stop(), c.Close()); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}

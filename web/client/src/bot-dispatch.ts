@@ -2,6 +2,7 @@
 
 import { hasFailed, nameOf, type Queue, type Task } from "./bot-queue.js";
 import { hasCode, problemOf } from "./errors.js";
+import { isGroup } from "./ids.js";
 import type { Handler } from "./inbox.js";
 import { describe, type Log } from "./log.js";
 import { Attempt, type BotMessage, type Sender } from "./reply.js";
@@ -27,6 +28,7 @@ export interface Served extends Sender {
   readonly serverAhead: number | undefined;
   readonly encryption: { readonly enabled: boolean };
   readonly conversations: { timers(conversation: Conversation): Promise<{ timers: GroupTimer[] }> };
+  request(method: string, path: string): Promise<unknown>;
 }
 
 export interface BotParts {
@@ -207,6 +209,17 @@ export class Bot implements Handler {
     }
   }
 
+  /** Reports whether a handler has failed with a refusal, in a group that is closed, is gone or no longer has the bot. */
+  async #hasLostGroup(conversation: Conversation, failure: unknown): Promise<boolean> {
+    const { client } = this.#parts;
+    const isGone = (e: unknown): boolean => hasCode(e, "not_found", "permission_denied");
+    const isClosed = hasCode(failure, "failed_precondition") && failure.reason === "group_closed";
+    if (!isGroup(conversation) || !(isGone(failure) || isClosed)) return false;
+    // A proxy without a server may answer every request with 404.
+    if (await client.request("GET", "/v1/devices").then(() => false, () => true)) return false;
+    return client.request("GET", `/v1/groups/${conversation}`).then((group) => (group as { closed?: boolean }).closed === true, isGone);
+  }
+
   /** Calls the handler once. After a failure, which it logs, it returns the ids of the call's new replies. */
   async #attempt(task: Task): Promise<string[] | undefined> {
     const { client, timeout, log, stop } = this.#parts;
@@ -221,7 +234,9 @@ export class Bot implements Handler {
       }
       return undefined;
     } catch (e) {
-      if (attempt.isFinal(e)) return void log.warn(`${name} is dropped, because its reply can never be sent: ${describe(problemOf(e))}`);
+      if (attempt.isFinal(e) || (await this.#hasLostGroup(task.message.conversation, e))) {
+        return void log.warn(`${name} is dropped, because its reply can never be sent: ${describe(problemOf(e))}`);
+      }
       if (!isQuiet && !stop.signal.aborted) log.thrown(`the handler has failed for ${name}, and will be retried`, e);
       return attempt.queued;
     } finally {

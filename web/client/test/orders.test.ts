@@ -127,6 +127,7 @@ test("a bot drops a message at once if its group has ended, unless the handler h
     attempts.push(text);
     await ends[text]?.(conversation);
     if (text === "broken") throw new Error("the database is down");
+    if (text === "deleted") await client.groups.get(conversation);
     await message.reply("too late");
   });
   t.after(() => bot?.close().then(() => running));
