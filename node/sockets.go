@@ -114,6 +114,11 @@ func (h handler) Message(id conns.ID, op conns.Opcode, data []byte) {
 
 func (h handler) Drained(id conns.ID) { h.sessions.Drained(h.idPrefix().Connection(uint64(id))) }
 
+// FinishAuthentication implements conns.AuthenticationHandler.
+func (h handler) FinishAuthentication(id conns.ID) {
+	h.sessions.FinishHello(h.idPrefix().Connection(uint64(id)))
+}
+
 // Pong implements conns.PongHandler.
 func (h handler) Pong(id conns.ID, data []byte) {
 	h.sessions.Pong(h.idPrefix().Connection(uint64(id)), data)

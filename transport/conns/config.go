@@ -174,7 +174,7 @@ type Info struct {
 }
 
 // Handler receives connection events on the loop's goroutine, from Poll or Flush. It may call
-// any method of Conns, and may also implement OverheadHandler and PongHandler.
+// any method of Conns, and may also implement AuthenticationHandler, OverheadHandler and PongHandler.
 type Handler interface {
 	Opened(id ID, info Info)
 	// Message delivers one complete message. data is valid only during the call, and the handler

@@ -57,6 +57,22 @@ func (r *record) messageLimit(cfg *Config) int {
 	return cfg.Message
 }
 
+// AuthenticationHandler is an optional interface of a Handler that checks a hello in the background.
+type AuthenticationHandler interface {
+	// FinishAuthentication completes that check, if the connection has one. It is called before
+	// further input is parsed, because the result decides how large a message may be.
+	FinishAuthentication(id ID)
+}
+
+func (c *Conns) settleAuthentication(id ID, r *record) {
+	if r.state != open || r.flags&(isAuthenticated|isEcho) != 0 {
+		return
+	}
+	if h, ok := c.handler.(AuthenticationHandler); ok {
+		h.FinishAuthentication(id)
+	}
+}
+
 // parse dispatches each whole message or control frame in b, and buffers what is left. All connections
 // share c.asm, in which the parser assembles a message, so parse first puts this one's partial message there.
 func (c *Conns) parse(id ID, r *record, b []byte) {
@@ -66,6 +82,13 @@ func (c *Conns) parse(id ID, r *record, b []byte) {
 	}
 	c.asm.Overhead = 0
 	for {
+		if len(b) > 0 {
+			c.settleAuthentication(id, r)
+		}
+		if r.state == free || r.flags&peerDone != 0 {
+			b = nil
+			break
+		}
 		if r.paused() {
 			r.parser.Next(nil, &c.asm, r.messageLimit(&c.cfg)) // releases the last message's bytes
 			break
@@ -76,10 +99,6 @@ func (c *Conns) parse(id ID, r *record, b []byte) {
 			break
 		}
 		c.dispatch(id, r, ev)
-		if r.state == free || r.flags&peerDone != 0 {
-			b = nil
-			break
-		}
 	}
 	c.keep(id, r, b)
 	c.chargeOverhead(id, r, c.asm.Overhead)

@@ -133,6 +133,14 @@ func (c *tokenChecks) before(s *session, f *clientpb.ClientFrame) {
 	}
 }
 
+// FinishHello concludes the check of a connection's hello on the loop, if the worker still has it.
+func (g *Gateway) FinishHello(conn uint64) {
+	if s := g.table.find(conn); s != nil && s.check != nil && s.check.hello != nil {
+		g.readClock()
+		g.tokens.finishNow(s)
+	}
+}
+
 // finishNow concludes the session's check on the loop, if it has one.
 func (c *tokenChecks) finishNow(s *session) {
 	for s.check != nil {
