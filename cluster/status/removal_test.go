@@ -97,3 +97,16 @@ func TestDeadNodeIsNotReady(t *testing.T) {
 		t.Errorf("without leaders, the survivor holds %d groups", s.Members[0].Groups)
 	}
 }
+
+// An operator who is removing a dead node needs no advice to remove it.
+func TestSummaryDuringTheRemovalOfADeadNode(t *testing.T) {
+	v, reports := clusterOf("Abc", 1, 2, 3)
+	if got := Of(v, reports).Summary(); !strings.Contains(got, "node remove 1") {
+		t.Errorf("before the removal: %s", got)
+	}
+
+	v.Members[0].State = control.Leaving
+	if got := Of(v, reports).Summary(); strings.Contains(got, "node remove") || !strings.Contains(got, "is being removed") {
+		t.Errorf("during the removal: %s", got)
+	}
+}

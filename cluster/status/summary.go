@@ -33,9 +33,11 @@ func (s Cluster) Summary() string {
 	var leaderless, underReplicated, dataNodes int
 	var unreachable []string
 	var lastUnreachable uint16
+	var isBeingRemoved bool // the last unreachable node
 	for _, m := range s.Members {
 		if !m.Answers && !s.behindBrokenLink(m.Number) {
 			unreachable, lastUnreachable = append(unreachable, cmp.Or(m.Peer, m.Node)), m.Number
+			isBeingRemoved = m.State == control.Leaving.String()
 		}
 		if slices.Contains(m.Roles, control.RoleData) {
 			dataNodes++
@@ -68,6 +70,9 @@ func (s Cluster) Summary() string {
 		case 1:
 			if s.lacksMajority(MajorityUnreachable) {
 				return fmt.Sprintf("%s is unreachable (%s). Start it. If it is lost for good, only `rookery recover` or a backup can help. If it runs, ask it for its own status.", down, unreachable[0])
+			}
+			if isBeingRemoved {
+				return fmt.Sprintf("%s is unreachable (%s), and is being removed. Wait until its replicas have moved.", down, unreachable[0])
 			}
 			if lost, successor := s.replaced(); lost != 0 {
 				return fmt.Sprintf("%s is unreachable (node %d), and node %d has its address now. Run `rookery ctl node remove %[2]d`.", down, lost, successor)
