@@ -32,6 +32,7 @@ type task struct {
 	ticket    uint64 // the core's; 0 for a message from the store
 	size      int    // 0 unless it is stored
 	arrivedAt time.Time
+	failedAt  time.Time // the latest failure since the start of the bot
 	dueAt     time.Time
 	attempts  uint // since the start of the bot
 
@@ -83,7 +84,7 @@ func (q *queue) add(m *Message, ticket uint64) {
 		}
 	} else {
 		if head := q.headOf(m.Conversation); head != nil {
-			head.dueAt = time.Time{} // the outage may have ended
+			head.dueAt = head.failedAt.Add(shortestBackoff) // the outage may have ended
 		}
 		t.number = q.count + 1
 		q.insert(t)
@@ -203,7 +204,8 @@ func (q *queue) fail(t *task, replies []string, succeededAt time.Time, timeToLiv
 	defer q.mu.Unlock()
 	isNews := !t.hasFailed() || len(replies) > 0
 	t.Since, t.Replies = cmp.Or(t.Since, time.Now()), slices.Concat(t.Replies, replies)
-	t.dueAt = time.Now().Add(min(max(time.Since(t.Since)/2, shortestBackoff), longestBackoff))
+	t.failedAt = time.Now()
+	t.dueAt = t.failedAt.Add(min(max(time.Since(t.Since)/2, shortestBackoff), longestBackoff))
 	t.isPoison, t.isExpendable = t.mayPass(succeededAt), succeededAt.Sub(t.Since) >= poisonRetention
 
 	switch {

@@ -121,6 +121,22 @@ func TestBotOutlastsAnOutageInOrder(t *testing.T) {
 	})
 }
 
+// A user who keeps writing must not make the bot call a failing service, or repeat a side effect, for each message.
+func TestNewMessagesCauseOneRetryPerSecond(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := startOutageBot(t, linked(t), answeringREST())
+		defer b.stop()
+		b.isDown.Store(true)
+		for i := range uint64(40) {
+			b.conn.send(deliverFrame(1+i, fmt.Sprint("m", i)))
+			<-time.After(50 * time.Millisecond)
+		}
+		if n := b.attempts.Load(); n > 3 {
+			t.Errorf("the handler ran %d times in two seconds, want at most 3", n)
+		}
+	})
+}
+
 // No later message is tried while nothing shows that the handler works, so it does not matter after which attempt the outage ends.
 func TestOutageKeepsTheOrderWheneverItEnds(t *testing.T) {
 	for attempts := range int64(16) {

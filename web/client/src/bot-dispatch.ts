@@ -234,10 +234,10 @@ export class Bot implements Handler {
       }
       return undefined;
     } catch (e) {
-      if (attempt.isFinal(e) || (await this.#hasLostGroup(task.message.conversation, e))) {
-        return void log.warn(`${name} is dropped, because its reply can never be sent: ${describe(problemOf(e))}`);
+      if (attempt.refusalIn(e) || (await this.#hasLostGroup(task.message.conversation, e))) {
+        return void log.warn(`${name} is dropped, because its reply can never be sent: ${describe(problemOf(attempt.refusalIn(e) ?? e))}`);
       }
-      if (!isQuiet && !stop.signal.aborted) log.thrown(`the handler has failed for ${name}, and will be retried`, e);
+      if (!isQuiet && !stop.signal.aborted) log.thrown(`the handler has failed for ${name}, and will be retried (attempt ${task.attempts})`, e);
       return attempt.queued;
     } finally {
       this.#attempts.delete(attempt);

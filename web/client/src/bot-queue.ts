@@ -36,6 +36,8 @@ export interface Task extends Saved {
   /** 0 unless it is stored. */
   size: number;
   arrivedAt: number;
+  /** The latest failure since the start of the bot. */
+  failedAt?: number;
   dueAt: number;
   /** Since the start of the bot. */
   attempts: number;
@@ -104,7 +106,7 @@ export class Queue {
     const identity = identityOf(message);
     if (this.#restored.has(identity)) return this.#of(message.conversation).find((task) => identityOf(task.message) === identity);
     const head = this.#headOf(message.conversation);
-    if (head) head.dueAt = 0; // the outage may have ended
+    if (head?.failedAt !== undefined) head.dueAt = head.failedAt + shortestBackoff; // the outage may have ended
     this.#count++;
     const task = this.#insert({ message, replies: [] });
     this.#unstored.add(task);
@@ -142,7 +144,8 @@ export class Queue {
     const isNews = !hasFailed(task) || replies.length > 0;
     const since = (task.since ??= Date.now());
     task.replies = [...task.replies, ...replies];
-    task.dueAt = Date.now() + Math.min(Math.max((Date.now() - since) / 2, shortestBackoff), longestBackoff);
+    task.failedAt = Date.now();
+    task.dueAt = task.failedAt + Math.min(Math.max((Date.now() - since) / 2, shortestBackoff), longestBackoff);
     task.isPoison = mayPass(task, succeededAt);
     task.isExpendable = succeededAt - since >= poisonRetention;
     if (task.isDone) return;

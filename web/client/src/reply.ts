@@ -74,8 +74,9 @@ export class Attempt {
     return this.#awaited.has(id);
   }
 
-  isFinal(failure: unknown): boolean {
-    return this.#refusals.has(failure) || (failure instanceof Error && this.#refusals.has(failure.cause));
+  /** Returns the final refusal of a reply that is a handler's failure or its cause. */
+  refusalIn(failure: unknown): unknown {
+    return [failure, failure instanceof Error && failure.cause].find((e) => this.#refusals.has(e));
   }
 
   cancel(reason: Error): void {

@@ -85,7 +85,7 @@ test("a failing handler is retried without repeating its replies, and its error 
   await socket().say(deliver(1, "a private question", id));
   const ids = [0, 1].map((place) => [replyId({ id, conversation: "bob", from: { user: "bob" } } as Message, place), place === 0 ? id : undefined]);
   assert.deepEqual((await accept()).map((send) => [send.id, send.replyTo]), ids);
-  assert.match(log[0], /has failed for the message .* in bob, and will be retried: Error: bad {2}\[2J\n {2}rookery: forged/);
+  assert.match(log[0], /has failed for the message .* in bob, and will be retried \(attempt 1\): Error: bad {2}\[2J\n {2}rookery: forged/);
   await idle(pass, 5);
   assert.deepEqual([attempts > 2, socket().take("send"), socket().take("ack")], [true, [], []], "the server may have forgotten the ids by a later attempt");
   assert.match(log.join(), /dropped as a duplicate/);
@@ -300,6 +300,19 @@ test("a bot outlasts an outage of its database in order, and acks nothing meanwh
   await socket().say(deliver(5, "new"));
   await idle(pass, 1);
   assert.deepEqual([handled, lastAck(), await storedIds(store)], [["m1", "m2", "m3", "m4", "new"], "5", []]);
+  await Promise.all([client.close(), ended]);
+});
+
+test("new messages cause at most one retry per second, and each of the first failures is logged", async (t) => {
+  let attempts = 0;
+  const failure = new Error("the database is down");
+  const { client, log, pass, ended } = await startBot(t, () => (attempts++, Promise.reject(failure)));
+  for (let seq = 1; seq <= 20; seq++) await socket().say(deliver(seq, `m${seq}`));
+  assert.equal(attempts, 1);
+
+  await idle(pass, 4);
+  assert.ok(attempts > 1);
+  assert.equal(log.filter((line) => line.includes("will be retried")).length, attempts);
   await Promise.all([client.close(), ended]);
 });
 
