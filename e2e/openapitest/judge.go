@@ -123,6 +123,7 @@ func refusedByProse(c *Call, p Problem, x *Exchange) bool {
 			"id: is not the Idempotency-Key",            // "where `id` is given as well, the same"
 			"]: names a device for the second time",     // "exactly the recipient's devices"
 			"payloads: a message to a group",            // "Not for groups"
+			"knownDevice: only a message",               // "Not for groups"
 			"epoch: only a message", "epoch: a channel", // "refused for a user or a channel"
 			"the nil UUID", "Idempotency-Key: is given twice", // one header, one value
 			"id: must be a UUID such as 01935b3e-6f2c-7a4e-9d1b-", // in neither place
