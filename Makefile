@@ -326,10 +326,15 @@ ONLY_LOOPBACK = $(if $(filter Linux,$(shell uname -s)),unshare --map-root-user -
 marketplace:
 	go build -o bin/marketplace ./examples/marketplace
 
+# Files of web/. CI runs the main ones for every change, and the others with --all.
+WEB_TESTS ?= test/*.test.ts
+MAIN_WEB_TESTS  := $(patsubst %,test/%.test.ts,app conversation element encryption invitation operator recovery upgrade)
+OTHER_WEB_TESTS := $(filter-out $(MAIN_WEB_TESTS),$(patsubst web/%,%,$(wildcard web/test/*.test.ts)))
+
 .PHONY: web-browser-test
 web-browser-test: build marketplace web-wasm web/node_modules ## the web app in Chromium, as the binary serves it (on Linux, needs iproute2, coturn and user namespaces)
 	.ci/released >/dev/null # builds the last release, which the tests could not do without a network
-	cd web && $(ONLY_LOOPBACK) node --import tsx --test --test-concurrency=2 --test-reporter=spec $(WEB_TEST_FLAGS) test/*.test.ts
+	cd web && $(ONLY_LOOPBACK) node --import tsx --test --test-concurrency=2 --test-reporter=spec $(WEB_TEST_FLAGS) $(WEB_TESTS)
 
 .PHONY: other-browsers
 other-browsers: build web/node_modules ## one journey through the web app in WebKit and in Firefox (needs the Debian packages in .ci/step)
