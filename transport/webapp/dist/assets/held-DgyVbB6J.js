@@ -1,0 +1,1 @@
+export{pi as countStored}from"./main-BCFm4mwv.js";

@@ -1,1 +1,0 @@
-import{DeleteAccount as e}from"./account-DG04H4-X.js";import{jr as i,qn as r}from"./main-CVBNXe-S.js";import{n,t}from"./provider-DGVUqrH7.js";async function a(a){let o=n();o?.attempt?.purpose===`delete`&&r(i(e,{issuerToken:(await t(a,o)).issuerToken}))}export{a as resume};
