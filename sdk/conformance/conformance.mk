@@ -1,10 +1,13 @@
 # One scenario for all SDKs. README.md describes it.
 
 SDKS ?= go typescript $(LANGUAGES)
+# Files of web/test/conformance. CI runs the first for every change, and the others with --all.
+PARTS ?= scenario $(OTHER_PARTS)
+OTHER_PARTS := bots failures defaults
 
 .PHONY: sdk-conformance
 sdk-conformance: build web/node_modules $(SDKS:%=sdk-%-build) ## one scenario against each of SDKS="go typescript python kotlin dart" (needs Node.js and Chromium)
-	cd web && SDKS='$(SDKS)' $(ONLY_LOOPBACK) node --import tsx --test --test-reporter=spec test/conformance/scenario.ts test/conformance/bots.ts test/conformance/failures.ts test/conformance/defaults.ts
+	cd web && SDKS='$(SDKS)' $(ONLY_LOOPBACK) node --import tsx --test --test-reporter=spec $(PARTS:%=test/conformance/%.ts)
 
 .PHONY: sdk-go-build
 sdk-go-build:
