@@ -64,13 +64,8 @@ type AuthenticationHandler interface {
 	FinishAuthentication(id ID)
 }
 
-func (c *Conns) settleAuthentication(id ID, r *record) {
-	if r.state != open || r.flags&(isAuthenticated|isEcho) != 0 {
-		return
-	}
-	if h, ok := c.handler.(AuthenticationHandler); ok {
-		h.FinishAuthentication(id)
-	}
+func (r *record) awaitsAuthentication() bool {
+	return r.state == open && r.flags&(isAuthenticated|isEcho) == 0
 }
 
 // parse dispatches each whole message or control frame in b, and buffers what is left. All connections
@@ -82,8 +77,10 @@ func (c *Conns) parse(id ID, r *record, b []byte) {
 	}
 	c.asm.Overhead = 0
 	for {
-		if len(b) > 0 {
-			c.settleAuthentication(id, r)
+		if len(b) > 0 && r.awaitsAuthentication() {
+			if h, ok := c.handler.(AuthenticationHandler); ok {
+				h.FinishAuthentication(id)
+			}
 		}
 		if r.state == free || r.flags&peerDone != 0 {
 			b = nil
