@@ -328,7 +328,7 @@ marketplace:
 
 # Files of web/. CI runs the main ones for every change, and the others with --all.
 WEB_TESTS ?= test/*.test.ts
-MAIN_WEB_TESTS  := $(patsubst %,test/%.test.ts,app conversation element encryption invitation operator recovery upgrade)
+MAIN_WEB_TESTS  := $(patsubst %,test/%.test.ts,app element encryption invitation upgrade)
 OTHER_WEB_TESTS := $(filter-out $(MAIN_WEB_TESTS),$(patsubst web/%,%,$(wildcard web/test/*.test.ts)))
 
 .PHONY: web-browser-test
