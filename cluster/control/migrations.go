@@ -35,6 +35,9 @@ var migrations = [feature.Newest + 1]migration{
 
 	// Release 0.9.
 	feature.Level13: recordInheritance, // keepOrder, erasures of events, and the features that package feature names; the records lose the former default of history-quota
+
+	// Release 0.10.
+	feature.Level14: onlyAdds, // the features that package feature names
 }
 
 // onlyAdds is the migration of a level at which every earlier row keeps its meaning.

@@ -36,6 +36,7 @@ const (
 	Level11 // release 0.6
 	Level12 // releases 0.7 and 0.8
 	Level13 // release 0.9
+	Level14 // release 0.10
 
 	end // new levels go above this line
 )
@@ -60,6 +61,12 @@ const (
 	RemovalBacklogs = Level13 // a channel's core.BacklogRow
 	Reprieves       = Level13 // storepb.ReprieveRow
 	ReceiptsPeriods = Level13 // receipts_period in storepb.Profile and storepb.Watermark
+)
+
+// Features of level 14.
+const (
+	EventIndex        = Level14 // mailbox.JobIndex
+	UnencryptedGroups = Level14 // unencrypted_era in events, updates and rows, and storepb.Step.GroupEncrypted
 )
 
 // Require returns nil if the active level l includes need. Otherwise it returns
