@@ -235,3 +235,36 @@ func TestRunOfMessagesSharesANotice(t *testing.T) {
 		t.Error("the time is more than a second behind")
 	}
 }
+
+// A long list does not fit into the row cache, so each read of the store counts. The first peers
+// have more rows than a scan takes, and the list must still have the later peers' rows.
+func TestLongListNeedsFewReads(t *testing.T) {
+	c := newListChat(t)
+	bob := c.register("bob2")
+	write := func(peer int, device uint32) {
+		ask := bob.message("hi", 0)
+		ask.GetSend().Origin = &nodepb.Origin{User: fmt.Sprint("u", 100+peer, "-1"), Device: device}
+		c.start("bob2", ask)
+	}
+	const peers = 100
+	for i := range peers {
+		write(i, 1)
+	}
+	c.rest()
+	bob.markRead("u150-1", 1)
+
+	store := c.shards[2].store
+	before := store.reads
+	c.must(bob.request(&nodepb.Ask{Body: &nodepb.Ask_ListConversations{ListConversations: &nodepb.ListConversations{Receipts: true}}}))
+	if reads := store.reads - before; reads > 20 {
+		t.Errorf("%d reads for %d conversations", reads, peers)
+	}
+
+	for device := range uint32(4 * peers) {
+		write(0, 2+device)
+	}
+	c.rest()
+	if got := len(bob.conversations()); got != peers { // this compares them with those that are read one by one
+		t.Errorf("%d conversations, want %d", got, peers)
+	}
+}

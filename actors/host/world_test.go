@@ -380,6 +380,8 @@ type memory struct {
 	broken error
 	known  map[string]struct{}
 	strict func(key []byte) // told of a PutNew of a key that was there before
+
+	reads, rowsRead int // calls of Get and Scan, and the rows that they have returned
 }
 
 func (m *memory) Put(key, value []byte) { m.rows[string(key)] = bytes.Clone(value) }
@@ -400,6 +402,7 @@ func (m *memory) PutNew(key, value []byte) {
 func (m *memory) Delete(key []byte) { delete(m.rows, string(key)) }
 
 func (m *memory) Get(key []byte) ([]byte, bool, error) {
+	m.reads, m.rowsRead = m.reads+1, m.rowsRead+1
 	v, ok := m.rows[string(key)]
 	return v, ok, m.broken
 }
@@ -410,8 +413,10 @@ func (m *memory) Scan(prefix, from []byte, fn func(key, value []byte) bool) erro
 	}
 	keys := slices.DeleteFunc(slices.Collect(maps.Keys(m.rows)), func(k string) bool { return !strings.HasPrefix(k, string(prefix)) })
 	slices.Sort(keys)
-	for _, k := range keys {
-		if k >= string(from) && !fn([]byte(k), m.rows[k]) {
+	m.reads++
+	first, _ := slices.BinarySearch(keys, string(from))
+	for _, k := range keys[first:] {
+		if m.rowsRead++; !fn([]byte(k), m.rows[k]) {
 			break
 		}
 	}
