@@ -113,7 +113,7 @@ func keyMayStay(key []byte) bool {
 	switch kind {
 	case mailbox.Entry, mailbox.Summary, mailbox.Result, mailbox.Sender, mailbox.Outbox:
 		return true
-	case mailbox.Job:
+	case mailbox.Job, mailbox.JobIndex:
 		return id == ""
 	}
 	return history.Owns(kind) || keys.IsPrekey(id, kind)

@@ -20,6 +20,14 @@ func Subject(m *storepb.Message) []byte {
 	return nil
 }
 
+// RemovedAs returns the id by which a removal names a message: a reaction's own, and otherwise the Subject.
+func RemovedAs(m *storepb.Message) []byte {
+	if IsReaction(m) {
+		return m.GetId()
+	}
+	return Subject(m)
+}
+
 // AnyPayload returns a message's common payload, or else one device's. Released clients encrypt without a common one.
 func AnyPayload[P interface{ GetPayload() []byte }](common []byte, perDevice []P) []byte {
 	if len(common) == 0 && len(perDevice) > 0 {

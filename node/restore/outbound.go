@@ -56,7 +56,7 @@ func (o *Outbound) takeRow(key []byte) bool {
 		if kind == mailbox.Job && len(suffix) > 0 && job.Queue(suffix[0]) < job.Queues {
 			o.jobs[suffix[0]]++
 		}
-		return kind == mailbox.Job || kind == mailbox.JobQueue
+		return kind == mailbox.Job || kind == mailbox.JobQueue || kind == mailbox.JobIndex
 	case !era.IsUser(id):
 		return false
 	}

@@ -46,7 +46,13 @@ const (
 const (
 	Job      Kind = 'j' // queue 1, number 8: Job; no key is written twice
 	JobQueue Kind = 'q' // queue 1: JobQueueRow
+	JobIndex Kind = 'I' // JobIndexPrefix, number 8: empty
 )
+
+// JobIndexPrefix begins the suffixes of the index rows of a queue's events about one message.
+func JobIndexPrefix(queue byte, message []byte) []byte {
+	return append([]byte{queue, byte(len(message))}, message...)
+}
 
 // Era is a shard's own row after a restore. It has no suffix,
 // and a number of 4 bytes as its value.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
+	"math"
 	"slices"
 
 	"github.com/rookery-im/rookery/actors/actor"
@@ -59,10 +60,8 @@ func drops(m *nodepb.DropEvents, e *storepb.WebhookEvent) bool {
 		return false
 	case message.GetOlderChange() && m.GetOlder().Contains(message.GetOrder()):
 		return true // see actors/user/removal_older.go
-	case dedup.IsReaction(message):
-		return bytes.Equal(message.GetId(), m.GetId())
 	}
-	return bytes.Equal(dedup.Subject(message), m.GetId())
+	return bytes.Equal(dedup.RemovedAs(message), m.GetId())
 }
 
 // jobToDrop decodes a stored job if its event is about the removed message, or returns nil.
@@ -83,29 +82,93 @@ func jobToDrop(m *nodepb.DropEvents, value []byte) *storepb.Job {
 
 // dropEvents deletes the webhook events of a removed message from one page of a queue.
 func dropEvents(own actor.Rows, ask *nodepb.Ask) actor.Output {
-	var out actor.Output
-	m, list, size := ask.GetDropEvents(), &nodepb.FailedJobList{}, 0
-	prefix := []byte{byte(m.GetQueue())}
-	queue, err := table.ReadStored[storepb.JobQueueRow](own, mailbox.JobQueue, prefix)
-	if err == nil && queue.GetJobs() > 0 {
-		from := slices.Concat(prefix, mailbox.U64(max(m.GetAfter(), queue.GetDeleted())+1))
-		err = own.Scan(byte(mailbox.Job), prefix, from, func(suffix, value []byte) error {
-			number := binary.BigEndian.Uint64(suffix[len(prefix):])
-			if j := jobToDrop(m, value); j != nil {
-				out.Effects = append(out.Effects, actor.DropJob{Queue: job.Queue(m.GetQueue()), Number: number, Job: j})
-			}
-			if size += len(value); size >= limits.PageBytes {
-				list.Next = number
-				return actor.SkipRest
-			}
-			return nil
-		})
-	}
-	if err != nil {
+	p := dropPage{own: own, m: ask.GetDropEvents()}
+	if err := p.read(); err != nil {
 		return actor.Output{Err: err}
 	}
-	out.Effects = append(out.Effects, jobsAnswer(ask, list))
-	return out
+	return actor.Output{Effects: append(p.effects, jobsAnswer(ask, &nodepb.FailedJobList{Next: p.next}))}
+}
+
+// dropPage is one page of a search for events to drop.
+type dropPage struct {
+	own actor.Rows
+	m   *nodepb.DropEvents
+
+	effects []actor.Effect
+	size    int
+	next    uint64 // the last job that was read, once the page is full
+}
+
+// read scans the jobs that have no index row, and looks the others up.
+func (p *dropPage) read() error {
+	queue, err := table.ReadStored[storepb.JobQueueRow](p.own, mailbox.JobQueue, p.queue())
+	if err != nil || queue.GetJobs() == 0 {
+		return err
+	}
+	after, unindexed := max(p.m.GetAfter(), queue.GetDeleted()), queue.GetLast()-queue.GetIndexed()
+	if namesOneMessage := p.m.GetPurge() == nil && p.m.GetOlder() == nil; !namesOneMessage || queue.GetIndexed() == 0 {
+		return p.scan(after, math.MaxUint64)
+	}
+
+	if err := p.scan(after, unindexed); err != nil || p.next != 0 {
+		return err
+	}
+	return p.lookUp(max(after, unindexed))
+}
+
+func (p *dropPage) queue() []byte { return []byte{byte(p.m.GetQueue())} }
+
+// scan visits the jobs in (after, upTo].
+func (p *dropPage) scan(after, upTo uint64) error {
+	prefix := p.queue()
+	return p.own.Scan(byte(mailbox.Job), prefix, slices.Concat(prefix, mailbox.U64(after+1)), func(suffix, value []byte) error {
+		number := binary.BigEndian.Uint64(suffix[len(prefix):])
+		if number > upTo {
+			return actor.SkipRest
+		}
+		if p.visit(number, value); p.next != 0 {
+			return actor.SkipRest
+		}
+		return nil
+	})
+}
+
+// lookUp visits the message's indexed jobs that follow after.
+func (p *dropPage) lookUp(after uint64) error {
+	var numbers []uint64
+	prefix := mailbox.JobIndexPrefix(byte(p.m.GetQueue()), p.m.GetId())
+	err := p.own.Scan(byte(mailbox.JobIndex), prefix, slices.Concat(prefix, mailbox.U64(after+1)), func(suffix, _ []byte) error {
+		if numbers = append(numbers, binary.BigEndian.Uint64(suffix[len(prefix):])); len(numbers) == limits.JobsPerTick {
+			return actor.SkipRest
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+
+	for _, number := range numbers {
+		value, _, err := p.own.Get(byte(mailbox.Job), slices.Concat(p.queue(), mailbox.U64(number)))
+		if err != nil {
+			return err
+		}
+		if p.visit(number, value); p.next != 0 {
+			return nil
+		}
+	}
+	if len(numbers) == limits.JobsPerTick {
+		p.next = numbers[len(numbers)-1]
+	}
+	return nil
+}
+
+func (p *dropPage) visit(number uint64, value []byte) {
+	if j := jobToDrop(p.m, value); j != nil {
+		p.effects = append(p.effects, actor.DropJob{Queue: job.Queue(p.m.GetQueue()), Number: number, Job: j})
+	}
+	if p.size += len(value); p.size >= limits.PageBytes {
+		p.next = number
+	}
 }
 
 func jobsAnswer(ask *nodepb.Ask, list *nodepb.FailedJobList) actor.Effect {

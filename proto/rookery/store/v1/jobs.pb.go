@@ -44,8 +44,10 @@ type Job struct {
 	// id is set when the job moves to another shard or queue.
 	Id string `protobuf:"bytes,7,opt,name=id,proto3" json:"id,omitempty"`
 	// When the job was first set aside, and its last error.
-	SetAside      uint64 `protobuf:"varint,8,opt,name=set_aside,json=setAside,proto3" json:"set_aside,omitempty"`
-	Error         string `protobuf:"bytes,9,opt,name=error,proto3" json:"error,omitempty"`
+	SetAside uint64 `protobuf:"varint,8,opt,name=set_aside,json=setAside,proto3" json:"set_aside,omitempty"`
+	Error    string `protobuf:"bytes,9,opt,name=error,proto3" json:"error,omitempty"`
+	// subject is the message id in the job's index row, if the job has such a row. From feature level 14.
+	Subject       []byte `protobuf:"bytes,10,opt,name=subject,proto3" json:"subject,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -143,6 +145,13 @@ func (x *Job) GetError() string {
 	return ""
 }
 
+func (x *Job) GetSubject() []byte {
+	if x != nil {
+		return x.Subject
+	}
+	return nil
+}
+
 // JobQueueRow holds the counters of one queue of a shard.
 type JobQueueRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -151,8 +160,10 @@ type JobQueueRow struct {
 	// last is the last number given.
 	Last uint64 `protobuf:"varint,2,opt,name=last,proto3" json:"last,omitempty"`
 	// jobs and size count the stored jobs.
-	Jobs          uint64 `protobuf:"varint,3,opt,name=jobs,proto3" json:"jobs,omitempty"`
-	Size          uint64 `protobuf:"varint,4,opt,name=size,proto3" json:"size,omitempty"`
+	Jobs uint64 `protobuf:"varint,3,opt,name=jobs,proto3" json:"jobs,omitempty"`
+	Size uint64 `protobuf:"varint,4,opt,name=size,proto3" json:"size,omitempty"`
+	// indexed counts the last numbers whose jobs have an index row if they hold a message. From feature level 14.
+	Indexed       uint64 `protobuf:"varint,5,opt,name=indexed,proto3" json:"indexed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -211,6 +222,13 @@ func (x *JobQueueRow) GetJobs() uint64 {
 func (x *JobQueueRow) GetSize() uint64 {
 	if x != nil {
 		return x.Size
+	}
+	return 0
+}
+
+func (x *JobQueueRow) GetIndexed() uint64 {
+	if x != nil {
+		return x.Indexed
 	}
 	return 0
 }
@@ -333,7 +351,7 @@ var File_rookery_store_v1_jobs_proto protoreflect.FileDescriptor
 
 const file_rookery_store_v1_jobs_proto_rawDesc = "" +
 	"\n" +
-	"\x1brookery/store/v1/jobs.proto\x12\x10rookery.store.v1\x1a\x1erookery/store/v1/journal.proto\x1a\x1crookery/store/v1/store.proto\"\xe3\x01\n" +
+	"\x1brookery/store/v1/jobs.proto\x12\x10rookery.store.v1\x1a\x1erookery/store/v1/journal.proto\x1a\x1crookery/store/v1/store.proto\"\xfd\x01\n" +
 	"\x03Job\x12\x12\n" +
 	"\x04body\x18\x01 \x01(\fR\x04body\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12 \n" +
@@ -344,12 +362,15 @@ const file_rookery_store_v1_jobs_proto_rawDesc = "" +
 	"\acreated\x18\x06 \x01(\x04R\acreated\x12\x0e\n" +
 	"\x02id\x18\a \x01(\tR\x02id\x12\x1b\n" +
 	"\tset_aside\x18\b \x01(\x04R\bsetAside\x12\x14\n" +
-	"\x05error\x18\t \x01(\tR\x05error\"c\n" +
+	"\x05error\x18\t \x01(\tR\x05error\x12\x18\n" +
+	"\asubject\x18\n" +
+	" \x01(\fR\asubject\"}\n" +
 	"\vJobQueueRow\x12\x18\n" +
 	"\adeleted\x18\x01 \x01(\x04R\adeleted\x12\x12\n" +
 	"\x04last\x18\x02 \x01(\x04R\x04last\x12\x12\n" +
 	"\x04jobs\x18\x03 \x01(\x04R\x04jobs\x12\x12\n" +
-	"\x04size\x18\x04 \x01(\x04R\x04size\"\xf0\x02\n" +
+	"\x04size\x18\x04 \x01(\x04R\x04size\x12\x18\n" +
+	"\aindexed\x18\x05 \x01(\x04R\aindexed\"\xf0\x02\n" +
 	"\fWebhookEvent\x12\x12\n" +
 	"\x04type\x18\x01 \x01(\rR\x04type\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x123\n" +

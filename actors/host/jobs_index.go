@@ -1,0 +1,38 @@
+package host
+
+import (
+	"github.com/rookery-im/rookery/actors/dedup"
+	"github.com/rookery-im/rookery/internal/domain/feature"
+	"github.com/rookery-im/rookery/internal/domain/job"
+	"github.com/rookery-im/rookery/persistence/mailbox"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// A removal must find its message's webhook events, and a queue can hold millions while the receiver is down.
+// So an event that joins a long queue gets an index row. An event that joins a short queue needs none, because
+// at most one window of events can ever precede it, and a removal scans those.
+
+// index adds the index row of the queue's newest job to batch b, if the job needs one.
+func (q *jobQueue) index(b *batch, j *storepb.Job) {
+	holdsEvents := q.id == job.Webhooks || q.id == job.Failed
+	isShort := q.jobs < q.windowJobs && q.size < q.windowSize
+	if !holdsEvents || isShort || q.cfg.Level() < feature.EventIndex {
+		j.Subject, q.indexed = nil, 0
+		return
+	}
+
+	var e storepb.WebhookEvent
+	_ = e.UnmarshalVT(j.GetBody()) // a removal cannot match an event that is damaged
+	j.Subject = dedup.RemovedAs(e.GetMessage())
+	q.indexed++
+	q.writeIndex(b, q.last, j.GetSubject(), []byte{})
+}
+
+// writeIndex adds a job's index row to batch b, or its deletion if value is nil. A job without a subject has no such row.
+func (q *jobQueue) writeIndex(b *batch, number uint64, subject, value []byte) {
+	if len(subject) == 0 {
+		return
+	}
+	key := append([]byte{byte(mailbox.JobIndex)}, mailbox.JobIndexPrefix(byte(q.id), subject)...)
+	b.addOwn(&storepb.Mutation{Op: &storepb.Mutation_Row{Row: &storepb.Row{Key: append(key, mailbox.U64(number)...), Value: value}}})
+}
