@@ -22,6 +22,9 @@ const (
 	lastEra Era = 1<<31 - 1<<20
 )
 
+// Mark identifies the era in a stored fact that a restore may outdate. It is never 0.
+func (e Era) Mark() uint32 { return uint32(e) + 1 }
+
 // EraAt returns the era that begins at a time, or false if the time is out of range.
 func EraAt(t time.Time) (Era, bool) {
 	seconds := t.Unix() - eraEpoch

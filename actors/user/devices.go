@@ -151,7 +151,11 @@ func (ds *devices) link(m *nodepb.LinkDevice, unclaimed bool) *device {
 	row.RefreshHash, row.Keyless, row.Unclaimed = m.GetRefreshHash(), ds.linksKeyless(), unclaimed
 	ds.u.put(mailbox.Device, mailbox.U32(row.GetDevice()), row)
 	ds.u.raiseDevice(hook.DeviceLinked, row)
-	ds.u.answers.noteDevicesChanged()
+	if len(ds.list) == 0 { // every group must now wait for the user's acks
+		ds.u.answers.noteDevicesChanged()
+	} else {
+		ds.u.answers.noteReaderAdded()
+	}
 	ds.u.header.changed = true
 	return ds.add(row, ds.u.ctx.Now)
 }

@@ -67,7 +67,7 @@ func (p plugged) TellGroupsStatus() {
 func (p plugged) Devices() []uint32      { return slices.Collect(p.u.devices.numbers) }
 func (p plugged) NoteKeys(device uint32) { p.u.devices.noteKeys(p.u.devices.get(device)) }
 func (p plugged) CannotTellGroups() bool { return p.u.answers.cannotTellGroups() }
-func (p plugged) TellGroups()            { p.u.answers.noteDevicesChanged() }
+func (p plugged) TellGroups()            { p.u.answers.noteReaderAdded() }
 
 func (p plugged) AnswerAfterGroups(ask *nodepb.Ask, answer *nodepb.Keys, reconnect bool) {
 	l := pendingAnswer{request: ask.GetRequest(), keys: answer}

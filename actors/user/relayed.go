@@ -16,6 +16,8 @@ func (u *State) takeRelayed(m *storepb.Step) {
 		membershipsOf(u).answerStatus(question.From, question.Account)
 	case m.DeviceChange() != nil:
 		u.answers.groupConfirmed(m.DeviceChange())
+	case m.GetGroupEncrypted() != "":
+		membershipsOf(u).becameEncrypted(m.GetGroupEncrypted())
 	case m.GetChannelChange() != nil:
 		membershipsOf(u).changeChannel(m.GetChannelChange())
 	case m.GetMembershipChange() != nil:

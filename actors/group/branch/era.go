@@ -44,7 +44,7 @@ func BeginEra(
 	missing := b.keepOnly(o, here)
 	b.log.SkipTo(o, ctx.Era.Floor())
 	for _, m := range missing {
-		b.beginSpan(o, m, b.log.Last)
+		b.beginSpan(o, m, b.log.Last, 0)
 	}
 
 	err = errors.Join(err, b.resumeIfAhead(o, rows, members))

@@ -136,21 +136,21 @@ func (b *branch) applyEvent(o *core.Output, e *storepb.GroupEvent, shard uint32)
 		case e.GetChange() == storepb.GroupEvent_REMOVED:
 			b.endSpan(o, m.GetUser(), e.GetOrder(), false)
 		default:
-			b.beginSpan(o, m, e.GetOrder())
+			b.beginSpan(o, m, e.GetOrder(), e.GetUnencryptedEra())
 		}
 	}
 	b.listCurrent()
 	b.reportSoon(o)
 }
 
-func (b *branch) beginSpan(o *core.Output, who *storepb.GroupMember, order uint64) {
+func (b *branch) beginSpan(o *core.Output, who *storepb.GroupMember, order uint64, unencryptedEra uint32) {
 	m := b.members.Get(who.GetUser())
 	if m == nil || m.row.GetAccount() != who.GetAccount() {
 		m = &member{row: &storepb.BranchMemberRow{Account: who.GetAccount()}}
 		b.members.Set(who.GetUser(), m)
 	}
 	m.row.Spans = core.AppendLatest(m.row.Spans, &storepb.Range{First: order}, keptSpans)
-	b.saveMember(o, who.GetUser(), &storepb.MembershipChange{})
+	b.saveMember(o, who.GetUser(), &storepb.MembershipChange{UnencryptedEra: unencryptedEra})
 }
 
 func (b *branch) endSpan(o *core.Output, user string, order uint64, closed bool) {

@@ -962,6 +962,7 @@ type Step struct {
 	//	*Step_Media
 	//	*Step_DropOlderChanges
 	//	*Step_ClearedInGroup
+	//	*Step_GroupEncrypted
 	Body isStep_Body `protobuf_oneof:"body"`
 	// request is answered by Done once the copy of a removal is applied.
 	Request uint64 `protobuf:"varint,30,opt,name=request,proto3" json:"request,omitempty"`
@@ -1185,6 +1186,15 @@ func (x *Step) GetClearedInGroup() *ClearedInGroup {
 	return nil
 }
 
+func (x *Step) GetGroupEncrypted() string {
+	if x != nil {
+		if x, ok := x.Body.(*Step_GroupEncrypted); ok {
+			return x.GroupEncrypted
+		}
+	}
+	return ""
+}
+
 func (x *Step) GetRequest() uint64 {
 	if x != nil {
 		return x.Request
@@ -1297,6 +1307,11 @@ type Step_ClearedInGroup struct {
 	ClearedInGroup *ClearedInGroup `protobuf:"bytes,19,opt,name=cleared_in_group,json=clearedInGroup,proto3,oneof"`
 }
 
+type Step_GroupEncrypted struct {
+	// The id of a group that has become encrypted, for a member. From feature level 14.
+	GroupEncrypted string `protobuf:"bytes,16,opt,name=group_encrypted,json=groupEncrypted,proto3,oneof"`
+}
+
 func (*Step_Copy) isStep_Body() {}
 
 func (*Step_Watermark) isStep_Body() {}
@@ -1332,6 +1347,8 @@ func (*Step_Media) isStep_Body() {}
 func (*Step_DropOlderChanges) isStep_Body() {}
 
 func (*Step_ClearedInGroup) isStep_Body() {}
+
+func (*Step_GroupEncrypted) isStep_Body() {}
 
 // Entry is one entry of a mailbox, or of a group's log, where seq is the order.
 type Entry struct {
@@ -2877,9 +2894,11 @@ type AccountRow struct {
 	// The last devices that must erase their chats, oldest first. They stay after a deletion.
 	UnlinkedDevices []*UnlinkedDevice `protobuf:"bytes,282,rep,name=unlinked_devices,json=unlinkedDevices,proto3" json:"unlinked_devices,omitempty"`
 	// many_groups counts a bot's MembershipRows while they exceed a user's limit, and is otherwise 0.
-	ManyGroups    uint32 `protobuf:"varint,300,opt,name=many_groups,json=manyGroups,proto3" json:"many_groups,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ManyGroups uint32 `protobuf:"varint,300,opt,name=many_groups,json=manyGroups,proto3" json:"many_groups,omitempty"`
+	// skipped_changes counts the changes of devices or keys that unencrypted groups were not told. From feature level 14.
+	SkippedChanges uint32 `protobuf:"varint,310,opt,name=skipped_changes,json=skippedChanges,proto3" json:"skipped_changes,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *AccountRow) Reset() {
@@ -3111,6 +3130,13 @@ func (x *AccountRow) GetUnlinkedDevices() []*UnlinkedDevice {
 func (x *AccountRow) GetManyGroups() uint32 {
 	if x != nil {
 		return x.ManyGroups
+	}
+	return 0
+}
+
+func (x *AccountRow) GetSkippedChanges() uint32 {
+	if x != nil {
+		return x.SkippedChanges
 	}
 	return 0
 }
@@ -3784,9 +3810,11 @@ type GroupEvent struct {
 	Members  []*GroupMember    `protobuf:"bytes,7,rep,name=members,proto3" json:"members,omitempty"`
 	Channel  bool              `protobuf:"varint,8,opt,name=channel,proto3" json:"channel,omitempty"`
 	// closed is set with DELETED if the members may still read the history.
-	Closed        bool `protobuf:"varint,9,opt,name=closed,proto3" json:"closed,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Closed bool `protobuf:"varint,9,opt,name=closed,proto3" json:"closed,omitempty"`
+	// unencrypted_era is set if the event adds members to an unencrypted group. See actor.Era.Mark. From feature level 14.
+	UnencryptedEra uint32 `protobuf:"varint,10,opt,name=unencrypted_era,json=unencryptedEra,proto3" json:"unencrypted_era,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *GroupEvent) Reset() {
@@ -3882,6 +3910,13 @@ func (x *GroupEvent) GetClosed() bool {
 	return false
 }
 
+func (x *GroupEvent) GetUnencryptedEra() uint32 {
+	if x != nil {
+		return x.UnencryptedEra
+	}
+	return 0
+}
+
 // GroupRow is a group. It stays after deletion, so that the id is never reused.
 type GroupRow struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -3905,6 +3940,8 @@ type GroupRow struct {
 	Remains *GroupRemains `protobuf:"bytes,11,opt,name=remains,proto3" json:"remains,omitempty"`
 	// closed is set with deleted while the group's member rows are those of its readers. From feature level 13.
 	Closed bool `protobuf:"varint,12,opt,name=closed,proto3" json:"closed,omitempty"`
+	// told_unencrypted is set once an event has had an unencrypted_era. From feature level 14.
+	ToldUnencrypted bool `protobuf:"varint,13,opt,name=told_unencrypted,json=toldUnencrypted,proto3" json:"told_unencrypted,omitempty"`
 	// removed has a hash of the author and id of the latest removed messages, oldest first.
 	Removed []uint64 `protobuf:"varint,23,rep,packed,name=removed,proto3" json:"removed,omitempty"`
 	// has_bans is set from the first ban on. Without it, no bans are read.
@@ -4027,6 +4064,13 @@ func (x *GroupRow) GetRemains() *GroupRemains {
 func (x *GroupRow) GetClosed() bool {
 	if x != nil {
 		return x.Closed
+	}
+	return false
+}
+
+func (x *GroupRow) GetToldUnencrypted() bool {
+	if x != nil {
+		return x.ToldUnencrypted
 	}
 	return false
 }
@@ -4951,7 +4995,13 @@ type MembershipRow struct {
 	// reserved_until, Unix milliseconds, keeps a place for an addition under way.
 	ReservedUntil uint64 `protobuf:"varint,3,opt,name=reserved_until,json=reservedUntil,proto3" json:"reserved_until,omitempty"`
 	// closed is set with until if the group was closed.
-	Closed        bool `protobuf:"varint,4,opt,name=closed,proto3" json:"closed,omitempty"`
+	Closed bool `protobuf:"varint,4,opt,name=closed,proto3" json:"closed,omitempty"`
+	// unencrypted_era is that of the event that added the user, and skipped_changes is that of
+	// the AccountRow at that time. From feature level 14.
+	UnencryptedEra uint32 `protobuf:"varint,5,opt,name=unencrypted_era,json=unencryptedEra,proto3" json:"unencrypted_era,omitempty"`
+	SkippedChanges uint32 `protobuf:"varint,6,opt,name=skipped_changes,json=skippedChanges,proto3" json:"skipped_changes,omitempty"`
+	// encrypted is set once the group has sent Step.group_encrypted.
+	Encrypted     bool `protobuf:"varint,7,opt,name=encrypted,proto3" json:"encrypted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5010,6 +5060,27 @@ func (x *MembershipRow) GetReservedUntil() uint64 {
 func (x *MembershipRow) GetClosed() bool {
 	if x != nil {
 		return x.Closed
+	}
+	return false
+}
+
+func (x *MembershipRow) GetUnencryptedEra() uint32 {
+	if x != nil {
+		return x.UnencryptedEra
+	}
+	return 0
+}
+
+func (x *MembershipRow) GetSkippedChanges() uint32 {
+	if x != nil {
+		return x.SkippedChanges
+	}
+	return 0
+}
+
+func (x *MembershipRow) GetEncrypted() bool {
+	if x != nil {
+		return x.Encrypted
 	}
 	return false
 }
@@ -5194,9 +5265,11 @@ type MembershipChange struct {
 	// until is the order of the removal, or 0 for joining.
 	Until uint64 `protobuf:"varint,3,opt,name=until,proto3" json:"until,omitempty"`
 	// closed is set with until if the group was closed.
-	Closed        bool `protobuf:"varint,4,opt,name=closed,proto3" json:"closed,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Closed bool `protobuf:"varint,4,opt,name=closed,proto3" json:"closed,omitempty"`
+	// unencrypted_era is that of the event that added the user.
+	UnencryptedEra uint32 `protobuf:"varint,5,opt,name=unencrypted_era,json=unencryptedEra,proto3" json:"unencrypted_era,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *MembershipChange) Reset() {
@@ -5255,6 +5328,13 @@ func (x *MembershipChange) GetClosed() bool {
 		return x.Closed
 	}
 	return false
+}
+
+func (x *MembershipChange) GetUnencryptedEra() uint32 {
+	if x != nil {
+		return x.UnencryptedEra
+	}
+	return 0
 }
 
 // DropOlderChanges tells an author to delete its copies that have Message.older_change.
@@ -6033,8 +6113,7 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x04last\x18\x03 \x01(\x04R\x04last\"9\n" +
 	"\tInboxMark\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x16\n" +
-	"\x06number\x18\x02 \x01(\x04R\x06number\"\xf5\n" +
-	"\n" +
+	"\x06number\x18\x02 \x01(\x04R\x06number\"\xa0\v\n" +
 	"\x04Step\x12\x0e\n" +
 	"\x02to\x18\x01 \x01(\tR\x02to\x12/\n" +
 	"\x04copy\x18\x02 \x01(\v2\x19.rookery.store.v1.MessageH\x00R\x04copy\x12;\n" +
@@ -6059,7 +6138,8 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\rformer_notice\x18\x17 \x01(\v2\x1e.rookery.store.v1.FormerNoticeH\x00R\fformerNotice\x123\n" +
 	"\x05media\x18\x1b \x01(\v2\x1b.rookery.store.v1.MediaStepH\x00R\x05media\x12R\n" +
 	"\x12drop_older_changes\x18\x1c \x01(\v2\".rookery.store.v1.DropOlderChangesH\x00R\x10dropOlderChanges\x12L\n" +
-	"\x10cleared_in_group\x18\x13 \x01(\v2 .rookery.store.v1.ClearedInGroupH\x00R\x0eclearedInGroup\x12\x18\n" +
+	"\x10cleared_in_group\x18\x13 \x01(\v2 .rookery.store.v1.ClearedInGroupH\x00R\x0eclearedInGroup\x12)\n" +
+	"\x0fgroup_encrypted\x18\x10 \x01(\tH\x00R\x0egroupEncrypted\x12\x18\n" +
 	"\arequest\x18\x1e \x01(\x04R\arequest\x12\x18\n" +
 	"\aexpires\x18\x04 \x01(\x04R\aexpires\x12\x1d\n" +
 	"\n" +
@@ -6198,7 +6278,7 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x06silent\x18\x04 \x01(\bR\x06silent\"2\n" +
 	"\x06Cursor\x12\x16\n" +
 	"\x06device\x18\x01 \x01(\rR\x06device\x12\x10\n" +
-	"\x03seq\x18\x02 \x01(\x04R\x03seq\"\xe6\b\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\"\x90\t\n" +
 	"\n" +
 	"AccountRow\x12\x18\n" +
 	"\acreated\x18\x01 \x01(\x04R\acreated\x12\x1a\n" +
@@ -6237,7 +6317,8 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x0fevicted_numbers\x18\x99\x02 \x03(\v2\x17.rookery.store.v1.RangeR\x0eevictedNumbers\x12L\n" +
 	"\x10unlinked_devices\x18\x9a\x02 \x03(\v2 .rookery.store.v1.UnlinkedDeviceR\x0funlinkedDevices\x12 \n" +
 	"\vmany_groups\x18\xac\x02 \x01(\rR\n" +
-	"manyGroups\"<\n" +
+	"manyGroups\x12(\n" +
+	"\x0fskipped_changes\x18\xb6\x02 \x01(\rR\x0eskippedChanges\"<\n" +
 	"\x0eUnlinkedDevice\x12\x16\n" +
 	"\x06device\x18\x01 \x01(\rR\x06device\x12\x12\n" +
 	"\x04mark\x18\x02 \x01(\x06R\x04mark\"\x92\x03\n" +
@@ -6303,7 +6384,7 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\n" +
 	"\x06MEMBER\x10\x00\x12\t\n" +
 	"\x05ADMIN\x10\x01\x12\t\n" +
-	"\x05OWNER\x10\x02\"\xb4\x03\n" +
+	"\x05OWNER\x10\x02\"\xdd\x03\n" +
 	"\n" +
 	"GroupEvent\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\tR\x05group\x12\x14\n" +
@@ -6314,7 +6395,9 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\bsettings\x18\x06 \x01(\v2\x1f.rookery.store.v1.GroupSettingsR\bsettings\x127\n" +
 	"\amembers\x18\a \x03(\v2\x1d.rookery.store.v1.GroupMemberR\amembers\x12\x18\n" +
 	"\achannel\x18\b \x01(\bR\achannel\x12\x16\n" +
-	"\x06closed\x18\t \x01(\bR\x06closed\"q\n" +
+	"\x06closed\x18\t \x01(\bR\x06closed\x12'\n" +
+	"\x0funencrypted_era\x18\n" +
+	" \x01(\rR\x0eunencryptedEra\"q\n" +
 	"\x06Change\x12\x16\n" +
 	"\x12CHANGE_UNSPECIFIED\x10\x00\x12\v\n" +
 	"\aCREATED\x10\x01\x12\t\n" +
@@ -6322,7 +6405,7 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\aREMOVED\x10\x03\x12\x10\n" +
 	"\fROLE_CHANGED\x10\x04\x12\v\n" +
 	"\aUPDATED\x10\x05\x12\v\n" +
-	"\aDELETED\x10\x06\"\xe0\x04\n" +
+	"\aDELETED\x10\x06\"\x8b\x05\n" +
 	"\bGroupRow\x12;\n" +
 	"\bsettings\x18\x01 \x01(\v2\x1f.rookery.store.v1.GroupSettingsR\bsettings\x12\x18\n" +
 	"\acreated\x18\x02 \x01(\x04R\acreated\x12\x18\n" +
@@ -6336,7 +6419,8 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x06timers\x18\n" +
 	" \x03(\v2\x1c.rookery.store.v1.GroupTimerR\x06timers\x128\n" +
 	"\aremains\x18\v \x01(\v2\x1e.rookery.store.v1.GroupRemainsR\aremains\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\x12\x18\n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\x12)\n" +
+	"\x10told_unencrypted\x18\r \x01(\bR\x0ftoldUnencrypted\x12\x18\n" +
 	"\aremoved\x18\x17 \x03(\x04R\aremoved\x12\x19\n" +
 	"\bhas_bans\x18\x15 \x01(\bR\ahasBans\x12\x10\n" +
 	"\x03key\x18\x1c \x01(\tR\x03key\x12=\n" +
@@ -6407,12 +6491,15 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x0fBranchMemberRow\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12-\n" +
 	"\x05spans\x18\x02 \x03(\v2\x17.rookery.store.v1.RangeR\x05spans\x12\x1c\n" +
-	"\tmentioned\x18\x1c \x01(\x04R\tmentioned\"\x82\x01\n" +
+	"\tmentioned\x18\x1c \x01(\x04R\tmentioned\"\xf2\x01\n" +
 	"\rMembershipRow\x12\x1c\n" +
 	"\tconfirmed\x18\x01 \x01(\bR\tconfirmed\x12\x14\n" +
 	"\x05until\x18\x02 \x01(\x04R\x05until\x12%\n" +
 	"\x0ereserved_until\x18\x03 \x01(\x04R\rreservedUntil\x12\x16\n" +
-	"\x06closed\x18\x04 \x01(\bR\x06closed\"g\n" +
+	"\x06closed\x18\x04 \x01(\bR\x06closed\x12'\n" +
+	"\x0funencrypted_era\x18\x05 \x01(\rR\x0eunencryptedEra\x12'\n" +
+	"\x0fskipped_changes\x18\x06 \x01(\rR\x0eskippedChanges\x12\x1c\n" +
+	"\tencrypted\x18\a \x01(\bR\tencrypted\"g\n" +
 	"\x06Fanout\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x121\n" +
 	"\aentries\x18\x02 \x03(\v2\x17.rookery.store.v1.EntryR\aentries\x12\x14\n" +
@@ -6422,12 +6509,13 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x05order\x18\x02 \x01(\x04R\x05order\"`\n" +
 	"\rGroupProgress\x125\n" +
 	"\amembers\x18\x01 \x03(\v2\x1b.rookery.store.v1.WatermarkR\amembers\x12\x18\n" +
-	"\arepeats\x18\x02 \x01(\bR\arepeats\"p\n" +
+	"\arepeats\x18\x02 \x01(\bR\arepeats\"\x99\x01\n" +
 	"\x10MembershipChange\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\tR\x05group\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\x04R\aaccount\x12\x14\n" +
 	"\x05until\x18\x03 \x01(\x04R\x05until\x12\x16\n" +
-	"\x06closed\x18\x04 \x01(\bR\x06closed\"W\n" +
+	"\x06closed\x18\x04 \x01(\bR\x06closed\x12'\n" +
+	"\x0funencrypted_era\x18\x05 \x01(\rR\x0eunencryptedEra\"W\n" +
 	"\x10DropOlderChanges\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12/\n" +
 	"\x06orders\x18\x03 \x01(\v2\x17.rookery.store.v1.RangeR\x06orders\">\n" +
@@ -6702,6 +6790,7 @@ func file_rookery_store_v1_store_proto_init() {
 		(*Step_Media)(nil),
 		(*Step_DropOlderChanges)(nil),
 		(*Step_ClearedInGroup)(nil),
+		(*Step_GroupEncrypted)(nil),
 	}
 	file_rookery_store_v1_store_proto_msgTypes[10].OneofWrappers = []any{
 		(*Entry_Message)(nil),

@@ -858,6 +858,13 @@ func (m *Step) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		}
 		i -= size
 	}
+	if msg, ok := m.Body.(*Step_GroupEncrypted); ok {
+		size, err := msg.MarshalToSizedBufferVTStrict(dAtA[:i])
+		if err != nil {
+			return 0, err
+		}
+		i -= size
+	}
 	if msg, ok := m.Body.(*Step_ChannelChange); ok {
 		size, err := msg.MarshalToSizedBufferVTStrict(dAtA[:i])
 		if err != nil {
@@ -1261,6 +1268,22 @@ func (m *Step_ChannelChange) MarshalToSizedBufferVTStrict(dAtA []byte) (int, err
 		i--
 		dAtA[i] = 0x7a
 	}
+	return len(dAtA) - i, nil
+}
+func (m *Step_GroupEncrypted) MarshalToVTStrict(dAtA []byte) (int, error) {
+	size := m.SizeVT()
+	return m.MarshalToSizedBufferVTStrict(dAtA[:size])
+}
+
+func (m *Step_GroupEncrypted) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
+	i := len(dAtA)
+	i -= len(m.GroupEncrypted)
+	copy(dAtA[i:], m.GroupEncrypted)
+	i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.GroupEncrypted)))
+	i--
+	dAtA[i] = 0x1
+	i--
+	dAtA[i] = 0x82
 	return len(dAtA) - i, nil
 }
 func (m *Step_ClearedInGroup) MarshalToVTStrict(dAtA []byte) (int, error) {
@@ -2892,6 +2915,13 @@ func (m *AccountRow) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.SkippedChanges != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.SkippedChanges))
+		i--
+		dAtA[i] = 0x13
+		i--
+		dAtA[i] = 0xb0
+	}
 	if m.ManyGroups != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ManyGroups))
 		i--
@@ -3752,6 +3782,11 @@ func (m *GroupEvent) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.UnencryptedEra != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.UnencryptedEra))
+		i--
+		dAtA[i] = 0x50
+	}
 	if m.Closed {
 		i--
 		if m.Closed {
@@ -3910,6 +3945,16 @@ func (m *GroupRow) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		dAtA[i] = 0x1
 		i--
 		dAtA[i] = 0xa8
+	}
+	if m.ToldUnencrypted {
+		i--
+		if m.ToldUnencrypted {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x68
 	}
 	if m.Closed {
 		i--
@@ -4907,6 +4952,26 @@ func (m *MembershipRow) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.Encrypted {
+		i--
+		if m.Encrypted {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x38
+	}
+	if m.SkippedChanges != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.SkippedChanges))
+		i--
+		dAtA[i] = 0x30
+	}
+	if m.UnencryptedEra != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.UnencryptedEra))
+		i--
+		dAtA[i] = 0x28
+	}
 	if m.Closed {
 		i--
 		if m.Closed {
@@ -5122,6 +5187,11 @@ func (m *MembershipChange) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.UnencryptedEra != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.UnencryptedEra))
+		i--
+		dAtA[i] = 0x28
 	}
 	if m.Closed {
 		i--
@@ -6247,6 +6317,16 @@ func (m *Step_ChannelChange) SizeVT() (n int) {
 	}
 	return n
 }
+func (m *Step_GroupEncrypted) SizeVT() (n int) {
+	if m == nil {
+		return 0
+	}
+	var l int
+	_ = l
+	l = len(m.GroupEncrypted)
+	n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
+	return n
+}
 func (m *Step_ClearedInGroup) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -7034,6 +7114,9 @@ func (m *AccountRow) SizeVT() (n int) {
 	if m.ManyGroups != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.ManyGroups))
 	}
+	if m.SkippedChanges != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.SkippedChanges))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -7298,6 +7381,9 @@ func (m *GroupEvent) SizeVT() (n int) {
 	if m.Closed {
 		n += 2
 	}
+	if m.UnencryptedEra != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.UnencryptedEra))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -7354,6 +7440,9 @@ func (m *GroupRow) SizeVT() (n int) {
 		n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
 	}
 	if m.Closed {
+		n += 2
+	}
+	if m.ToldUnencrypted {
 		n += 2
 	}
 	if m.HasBans {
@@ -7710,6 +7799,15 @@ func (m *MembershipRow) SizeVT() (n int) {
 	if m.Closed {
 		n += 2
 	}
+	if m.UnencryptedEra != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.UnencryptedEra))
+	}
+	if m.SkippedChanges != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.SkippedChanges))
+	}
+	if m.Encrypted {
+		n += 2
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -7789,6 +7887,9 @@ func (m *MembershipChange) SizeVT() (n int) {
 	}
 	if m.Closed {
 		n += 2
+	}
+	if m.UnencryptedEra != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.UnencryptedEra))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -10231,6 +10332,38 @@ func (m *Step) UnmarshalVT(dAtA []byte) error {
 				}
 				m.Body = &Step_ChannelChange{ChannelChange: v}
 			}
+			iNdEx = postIndex
+		case 16:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field GroupEncrypted", wireType)
+			}
+			var stringLen uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				stringLen |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			intStringLen := int(stringLen)
+			if intStringLen < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			postIndex := iNdEx + intStringLen
+			if postIndex < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.Body = &Step_GroupEncrypted{GroupEncrypted: string(dAtA[iNdEx:postIndex])}
 			iNdEx = postIndex
 		case 19:
 			if wireType != 2 {
@@ -14993,6 +15126,25 @@ func (m *AccountRow) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 310:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field SkippedChanges", wireType)
+			}
+			m.SkippedChanges = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.SkippedChanges |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -16650,6 +16802,25 @@ func (m *GroupEvent) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.Closed = bool(v != 0)
+		case 10:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field UnencryptedEra", wireType)
+			}
+			m.UnencryptedEra = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.UnencryptedEra |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -17026,6 +17197,26 @@ func (m *GroupRow) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.Closed = bool(v != 0)
+		case 13:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ToldUnencrypted", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.ToldUnencrypted = bool(v != 0)
 		case 21:
 			if wireType != 0 {
 				return fmt.Errorf("proto: wrong wireType = %d for field HasBans", wireType)
@@ -19243,6 +19434,64 @@ func (m *MembershipRow) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.Closed = bool(v != 0)
+		case 5:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field UnencryptedEra", wireType)
+			}
+			m.UnencryptedEra = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.UnencryptedEra |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 6:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field SkippedChanges", wireType)
+			}
+			m.SkippedChanges = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.SkippedChanges |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 7:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Encrypted", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Encrypted = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -19701,6 +19950,25 @@ func (m *MembershipChange) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.Closed = bool(v != 0)
+		case 5:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field UnencryptedEra", wireType)
+			}
+			m.UnencryptedEra = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.UnencryptedEra |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

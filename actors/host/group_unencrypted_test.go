@@ -1,0 +1,109 @@
+package host
+
+import (
+	"testing"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/user/table"
+	"github.com/rookery-im/rookery/internal/domain/feature"
+	"github.com/rookery-im/rookery/persistence/mailbox"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+func encrypting() *nodepb.UpdateGroup { return &nodepb.UpdateGroup{Encrypted: proto.Bool(true)} }
+
+// tellsGroup reports whether an action of bob2 sends an update to the group, whose shard has no leader meanwhile.
+func (c *chat) tellsGroup(action func()) bool {
+	c.rest()
+	c.shards[1].Follow()
+	action()
+	c.after(time.Second)
+	told := c.stored(2, "", mailbox.Outbox) > 0
+	c.crash(1)
+	c.after(5 * time.Second)
+	return told
+}
+
+func linking() *nodepb.Ask {
+	return &nodepb.Ask{Body: &nodepb.Ask_LinkDevice{LinkDevice: &nodepb.LinkDevice{}}}
+}
+
+// A user may be in a thousand groups, and a login would write to each.
+func TestNewDevicesSkipUnencryptedGroups(t *testing.T) {
+	c := newChat(t, 100)
+	bob := c.team("ann1", "bob2")[1]
+	link := func() { c.start("bob2", linking()) }
+	if c.tellsGroup(link) || c.tellsGroup(func() { c.start(bob.own(certify("a"))) }) {
+		t.Error("an unencrypted group hears of a new device, or of its keys")
+	}
+	tablet := c.link("bob2")
+	if !c.tellsGroup(func() { c.start(bob.own(unlinking(tablet))) }) {
+		t.Error("the group does not hear of a removed device")
+	}
+
+	c.must(c.update("ann1", encrypting()))
+	if !c.tellsGroup(link) {
+		t.Error("a group that has become encrypted does not hear of a new device")
+	}
+}
+
+// A node of 0.9 would encrypt the group without a notice.
+func TestNoGroupIsSkippedBeforeLevel14(t *testing.T) {
+	c := newChat(t, 100)
+	c.level = feature.Level13
+	c.team("ann1", "bob2")
+	if !c.tellsGroup(func() { c.start("bob2", linking()) }) {
+		t.Error("the group does not hear of a new device")
+	}
+}
+
+// The notice finds a member who has skipped the group since it became encrypted.
+func TestDeviceLinkedBeforeTheNoticeRaisesTheEpoch(t *testing.T) {
+	c := newChat(t, 100)
+	c.team("ann1", "bob2")
+	c.shards[2].Follow()
+	encrypted := c.must(c.update("ann1", encrypting())).GetGroup().GetEpoch()
+	c.shards[1].Follow()
+	c.crash(2)
+	c.link("bob2")
+
+	c.crash(1)
+	c.after(5 * time.Second)
+	if epochs := c.memberEpochs(); epochs[0] != encrypted || epochs[1] <= encrypted {
+		t.Errorf("the group was encrypted at epoch %d, and its members are at %v", encrypted, epochs)
+	}
+}
+
+// The notice and the addition take different paths.
+func TestNoticeOvertakesTheAddition(t *testing.T) {
+	c := newChat(t, 100)
+	c.team("ann1")
+	c.register("bob2")
+	account := c.reserve("ann1", "bob2").GetReserved().GetAccount()
+	c.tell("bob2", relayedStep(&storepb.Step{Body: &storepb.Step_GroupEncrypted{GroupEncrypted: team}}))
+	joined := &storepb.MembershipChange{Group: team, Account: account, UnencryptedEra: 1}
+	c.tell("bob2", relayedStep(&storepb.Step{Body: &storepb.Step_MembershipChange{MembershipChange: joined}}))
+	if !c.tellsGroup(func() { c.start("bob2", linking()) }) {
+		t.Error("the group does not hear of a new device")
+	}
+}
+
+// These bytes are a fixture of level 14: a member's row of an unencrypted group, from this era and from another.
+func TestStoredUnencryptedMembership(t *testing.T) {
+	for row, told := range map[string]bool{"\x08\x01\x28\x01": false, "\x08\x01\x28\x07": true} {
+		c := newChat(t, 100)
+		c.team("ann1", "bob2")
+		key := append(append(c.shards[2].rowsOf("bob2").Base, byte(table.Memberships)), team...)
+		c.shards[2].store.Put(key, []byte(row))
+		c.crash(2)
+		if got := c.tellsGroup(func() { c.start("bob2", linking()) }); got != told {
+			t.Errorf("row %q: the group is told: %v", row, got)
+		}
+	}
+}
+
+func relayedStep(step *storepb.Step) actor.Input { return actor.Relayed{Step: step} }
