@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/node/internal/redirect"
 )
 
@@ -58,6 +59,24 @@ func (d *drainer) awaitBalancer() {
 	if by := d.balancer.noticesBy.Load(); by != nil {
 		d.loops.await(by.Add(lastUpgrades), d.redirectsNobody)
 		d.balancer.noticesBy.CompareAndSwap(by, nil)
+	}
+}
+
+// leave returns the function that sends the clients away when the node learns of its removal.
+// The node fails its probes from then on, and first gives a load balancer the time to notice.
+func (d *drainer) leave(node string) func() {
+	return func() {
+		d.spawn(func() {
+			if d.balancer.isPresent(d.destinations()) {
+				d.loops.await(time.Now().Add(balancerNotice+lastUpgrades), func(*loop) bool {
+					me, member := d.view().Node(node)
+					return !member || me.State != control.Leaving
+				})
+			}
+			if me, member := d.view().Node(node); !member || me.State == control.Leaving { // or the removal was cancelled
+				d.disconnectClients()
+			}
+		})
 	}
 }
 

@@ -29,7 +29,7 @@ func (n *Node) openCluster() error {
 		Expect: n.cfg.ExpectedNodes(), Create: n.createCluster, Lookup: n.cfg.Lookup(),
 		ReplaceAfter: c.ReplaceAfter, RemoveGatewaysAfter: n.cfg.Bootstrap.RemoveGatewaysAfter,
 		Post: n.first.conns.Post, Go: n.running.Go, Fail: n.fail, UnexpectedTLS: n.calledWithTLS,
-		OnView: n.followView, OnLeave: n.drain.disconnectClients, Stopping: n.drain.stopping.Load,
+		OnView: n.followView, OnLeave: n.drain.leave(n.dir.Node()), Stopping: n.drain.stopping.Load,
 		// A session does not remember its key, and a stolen key signs tokens that never expire.
 		OnKeyRetired: n.drain.disconnectClients,
 		Settings:     obeyedSettings{&n.live, n.loops, n.clock},

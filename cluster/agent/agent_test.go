@@ -9,6 +9,7 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/membership"
+	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
 // viewOf returns a view with one member per letter and the given replicas per group.
@@ -150,5 +151,25 @@ func TestReconcilerWaitsForTheFirstView(t *testing.T) {
 	g.run(time.Now())
 	if g.gathering {
 		t.Error("it gathers reports without a view")
+	}
+}
+
+// A removed node is cut off at once, so a leaving node stays a member while it sends its clients away, but not for ever.
+func TestLeavingNodeRedirectsItsClientsFirst(t *testing.T) {
+	m := control.Member{State: control.Leaving, Since: time.UnixMilli(1_700_000_000_000)}
+	serving := &controlpb.Report{Traffic: &controlpb.Traffic{Sessions: 1}}
+	for name, c := range map[string]struct {
+		after  time.Duration
+		report *controlpb.Report
+		want   bool
+	}{
+		"has a client":      {redirectTime - time.Second, serving, true},
+		"after the timeout": {redirectTime, serving, false},
+		"has no client":     {0, &controlpb.Report{}, false},
+		"is down":           {0, nil, false},
+	} {
+		if got := redirectsClients(m.Since.Add(c.after), m, c.report); got != c.want {
+			t.Errorf("%s: the removal waits: %v", name, got)
+		}
 	}
 }

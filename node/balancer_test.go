@@ -1,0 +1,38 @@
+package node
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/internal/testing/waittest"
+	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
+)
+
+// A load balancer that has not noticed a removal would send the clients straight back.
+// A gateway has no data to move, so nothing else delays its removal.
+func TestRemovalWaitsForTheBalancer(t *testing.T) {
+	t.Parallel()
+	defer http.DefaultClient.CloseIdleConnections()
+	w := &testCluster{t: t}
+	data := w.start(t.TempDir(), nil)
+	gateway := w.start(t.TempDir(), func(c *Config) {
+		c.Place.Roles, c.HelloTimeout, c.Loops = []string{control.RoleGateway}, time.Hour, 1
+	})
+	waittest.Until(t, "the gateway serves", func() bool { return gateway.servingClients() == nil })
+	goAway := addClient(t, gateway, 1)
+
+	_ = gateway.servingClients() // the balancer's probe
+	began := time.Now()
+	if _, err := data.cluster.Call(t.Context(), &controlpb.Request{Body: &controlpb.Request_Leave{Leave: 2}}); err != nil {
+		t.Fatal(err)
+	}
+	waittest.Until(t, "the gateway fails its probe", func() bool { return gateway.servingClients() != nil })
+	if frame := <-goAway; !strings.Contains(frame, "goAway") || time.Since(began) < balancerNotice {
+		t.Errorf("after %v, the client got %q", time.Since(began), frame)
+	}
+	w.until(data, "the gateway is still a member", ready(1))
+	w.end(gateway, data)
+}
