@@ -10,6 +10,7 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/media"
 	"github.com/rookery-im/rookery/cluster/status"
+	"github.com/rookery-im/rookery/internal/domain/overload"
 	"github.com/rookery-im/rookery/internal/reread"
 	"github.com/rookery-im/rookery/node/settings"
 	"github.com/rookery-im/rookery/persistence/datadir"
@@ -62,6 +63,14 @@ func (d *diskSpace) problem() *status.Problem {
 
 func stalledDisk(cause string) *status.Problem {
 	return &status.Problem{Kind: "disk", Cause: cause, Next: "Check that disk and its mount. The node goes on by itself once the disk answers."}
+}
+
+func (d *diskSpace) level() overload.DiskLevel {
+	free := d.free.Load()
+	if d.light || free < 0 {
+		return overload.DiskFine
+	}
+	return overload.DiskLevelOf(free, d.cfg.DiskReserve)
 }
 
 // mediaReserve is 0 while the node has no media files.

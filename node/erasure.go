@@ -36,6 +36,15 @@ func (e *erasers) setWithin(within time.Duration) {
 	}
 }
 
+// hurry starts a pass on each loop.
+func (e *erasers) hurry() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, one := range e.all {
+		one.Hurry()
+	}
+}
+
 func (e *erasers) limit() time.Duration {
 	e.mu.Lock()
 	defer e.mu.Unlock()

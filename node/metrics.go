@@ -21,6 +21,7 @@ func (n *Node) registerMetrics() {
 	}
 	n.disk.registerMetrics(n.registry)
 	registerOverloadMetrics(n.registry, &n.limiter, n.loops)
+	registerBacklogMetrics(n.registry, &n.limiter)
 	registerAdmissionMetrics(n.registry, n.first.conns.Gate)
 	n.registry.MustRegister(
 		status.NewCollector(source),

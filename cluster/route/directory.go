@@ -75,6 +75,9 @@ type Load struct {
 	Standby     bool          // it should lead only where no other node can
 	Overload    overload.Signal
 
+	Disk         overload.DiskLevel
+	EventBacklog bool // webhook events pile up in the shards that it leads
+
 	HelloTime      time.Duration // how long recent hellos have waited for their shards; 0 if there were none
 	MaxConnections uint32        // 0 for any number
 	drains         uint32        // the draining nodes that it knows of, if it relays loads

@@ -211,6 +211,7 @@ func (x *Router) receiveHeartbeat(from uint16, batch []byte) error {
 		Connections: m.GetConnections(), Lag: time.Duration(m.GetLag()) * time.Microsecond, Degraded: m.GetDegraded(), Draining: m.GetDraining(),
 		Overload: overload.Signal{Delay: time.Duration(m.GetQueueDelay()) * time.Millisecond, Limit: overload.Class(m.GetLimit())},
 		Standby:  m.GetStandby(),
+		Disk:     overload.DiskLevel(m.GetDiskLevel()), EventBacklog: m.GetEventBacklog(),
 
 		HelloTime: time.Duration(m.GetHelloTime()) * time.Microsecond, MaxConnections: m.GetMaxConnections(), drains: m.GetDrains(),
 	}, Links: m.GetLinks()}

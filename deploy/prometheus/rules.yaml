@@ -201,7 +201,9 @@ groups:
           summary: The disk of {{ $labels.instance }} has {{ $value | humanize1024 }}B free.
           runbook_url: https://github.com/rookery-im/rookery/blob/main/docs/alerts.md#rookerydiskfilling
       - alert: RookeryDiskFilling
-        expr: rookery_disk_free_bytes < 2 * rookery_disk_reserve_bytes
+        expr: |
+          rookery_disk_free_bytes < 2 * rookery_disk_reserve_bytes
+          or (rookery_disk_free_bytes < rookery_disk_reserve_bytes + 2^29 and rookery_disk_refusing_messages == 1)
         for: 1m
         labels: {severity: critical}
         annotations: *diskFilling

@@ -76,6 +76,7 @@ type Eraser struct {
 	clean cleanMark
 
 	within  atomic.Int64
+	hurried atomic.Bool   // until the next pass begins
 	changed chan struct{} // ends the wait for the next pass
 }
 
@@ -93,10 +94,20 @@ func (e *Eraser) Within() time.Duration { return time.Duration(e.within.Load()) 
 // SetWithin replaces Config.Within. Any goroutine may call it.
 func (e *Eraser) SetWithin(within time.Duration) {
 	if e.within.Swap(int64(within)) > int64(within) {
-		select {
-		case e.changed <- struct{}{}:
-		default:
-		}
+		e.wake()
+	}
+}
+
+// Hurry starts the next pass as soon as possible, and with a short pause. Any goroutine may call it.
+func (e *Eraser) Hurry() {
+	e.hurried.Store(true)
+	e.wake()
+}
+
+func (e *Eraser) wake() {
+	select {
+	case e.changed <- struct{}{}:
+	default:
 	}
 }
 
@@ -143,7 +154,7 @@ func (e *Eraser) Run(ctx context.Context) {
 
 func (e *Eraser) pause() time.Duration {
 	pause := e.Within() / pauseDivisor
-	if e.Age() > e.Within()/2+2*pause {
+	if late := e.Age() > e.Within()/2+2*pause; late || e.hurried.Load() {
 		return min(pause, shortPause)
 	}
 	return pause
@@ -152,6 +163,7 @@ func (e *Eraser) pause() time.Duration {
 // pass gives the store as long as it needs.
 func (e *Eraser) pass(ctx context.Context) error {
 	c, pause := e.cfg, e.pause()
+	e.hurried.Store(false)
 	limited, cancel := context.WithTimeout(ctx, max(e.Within(), minTimeout))
 	defer cancel()
 	// A disk too full for a new segment must not keep the store from returning its space.

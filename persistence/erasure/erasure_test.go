@@ -138,3 +138,21 @@ func TestPassWaitsForAFollower(t *testing.T) {
 		}
 	})
 }
+
+// A node that is short of space cannot wait half an hour for the space of deleted rows.
+func TestHurry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := &fake{start: time.Now()}
+		e := New(f.config(t))
+		go e.Run(t.Context())
+		time.Sleep(time.Minute)
+		e.Hurry()
+		time.Sleep(shortPause + time.Second)
+
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		if len(f.calls) != 4 || f.calls[0] != "1 rotate" {
+			t.Errorf("calls %q, want a whole pass", f.calls)
+		}
+	})
+}

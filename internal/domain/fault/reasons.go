@@ -88,7 +88,7 @@ const (
 	ReasonOverloaded = "overloaded"
 	// unavailable: One user or group is out of service after a fault of the server. Retry after `retryAfterMs`, and go on with other conversations meanwhile.
 	ReasonQuarantined = "quarantined"
-	// unavailable: An upload is refused, because the remaining space is kept for messages. Retry later; messages and downloads continue.
+	// unavailable: The server's disks are nearly full. Retry later, and resend the outbox after `retryAfterMs`. Uploads are refused first; deliveries and downloads continue.
 	ReasonDiskFull = "disk_full"
 	// unavailable: Every copy of a file is missing or damaged. Waiting does not help; ask for the file to be sent again.
 	ReasonFileLost = "file_lost"

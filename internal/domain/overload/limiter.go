@@ -4,6 +4,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/rookery-im/rookery/internal/domain/fault"
@@ -42,6 +43,8 @@ const (
 // It limits rates, and does not refuse a share of the sends: refused sends come back, so
 // the offered load can be any multiple of the capacity.
 type Limiter struct {
+	disk atomic.Uint32 // a DiskLevel
+
 	mu      sync.Mutex
 	classes [Direct + 1]bucket
 	senders senders
@@ -79,6 +82,9 @@ func (m *meter) update(seconds float64, memory time.Duration) {
 func (l *Limiter) Admit(now time.Time, m Send) *nodepb.Fault {
 	if l == nil {
 		return nil
+	}
+	if f := l.DiskLevel().refusal(m); f != nil {
+		return f
 	}
 	spread, ok := l.take(now, m)
 	if ok {

@@ -190,7 +190,7 @@ func TestWhatALastingBacklogLimits(t *testing.T) {
 			l.Adjust(now, d.Observe(now, Queues{FanOut: c.fanOut, Other: c.other}))
 		}
 		for i := range 100 {
-			group, direct = l.Admit(now, Send{strconv.Itoa(i), "g_1", true}) != nil, l.Admit(now, Send{strconv.Itoa(i), "bob", false}) != nil
+			group, direct = l.Admit(now, Send{From: strconv.Itoa(i), To: "g_1", ToGroup: true}) != nil, l.Admit(now, Send{From: strconv.Itoa(i), To: "bob"}) != nil
 		}
 		if group != c.group || direct != c.direct {
 			t.Errorf("%s: group sends are refused: %v, direct ones: %v", name, group, direct)

@@ -7,8 +7,9 @@ const allowance = 4
 
 // Send describes a send.
 type Send struct {
-	From, To string
-	ToGroup  bool
+	From, To  string
+	ToGroup   bool
+	ByBackend bool // it is a call of the server API
 }
 
 // senders remembers the accepted sends of this second and the last, which bounds its size.

@@ -1427,7 +1427,11 @@ type Heartbeat struct {
 	// The most connections that the node takes, or 0 for any number.
 	MaxConnections uint32 `protobuf:"varint,16,opt,name=max_connections,json=maxConnections,proto3" json:"max_connections,omitempty"`
 	// How many nodes are redirecting their clients. It comes with gateways, which leaves those nodes out.
-	Drains        uint32 `protobuf:"varint,17,opt,name=drains,proto3" json:"drains,omitempty"`
+	Drains uint32 `protobuf:"varint,17,opt,name=drains,proto3" json:"drains,omitempty"`
+	// How near the node's disk is to its reserve: 0 fine, 1 low, 2 critical.
+	DiskLevel uint32 `protobuf:"varint,30,opt,name=disk_level,json=diskLevel,proto3" json:"disk_level,omitempty"`
+	// Webhook events pile up in the shards that the node leads.
+	EventBacklog  bool `protobuf:"varint,31,opt,name=event_backlog,json=eventBacklog,proto3" json:"event_backlog,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1593,6 +1597,20 @@ func (x *Heartbeat) GetDrains() uint32 {
 		return x.Drains
 	}
 	return 0
+}
+
+func (x *Heartbeat) GetDiskLevel() uint32 {
+	if x != nil {
+		return x.DiskLevel
+	}
+	return 0
+}
+
+func (x *Heartbeat) GetEventBacklog() bool {
+	if x != nil {
+		return x.EventBacklog
+	}
+	return false
 }
 
 // Links is what a node knows of its links.
@@ -1835,7 +1853,7 @@ const file_rookery_wire_v1_wire_proto_rawDesc = "" +
 	"\n" +
 	"\x06RESEND\x10\x03\x12\b\n" +
 	"\x04TELL\x10\x04\x12\b\n" +
-	"\x04TOLD\x10\x05\"\xc2\x04\n" +
+	"\x04TOLD\x10\x05\"\x86\x05\n" +
 	"\tHeartbeat\x12 \n" +
 	"\vincarnation\x18\x01 \x01(\x04R\vincarnation\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x16\n" +
@@ -1858,7 +1876,10 @@ const file_rookery_wire_v1_wire_proto_rawDesc = "" +
 	"\n" +
 	"hello_time\x18\x0f \x01(\rR\thelloTime\x12'\n" +
 	"\x0fmax_connections\x18\x10 \x01(\rR\x0emaxConnections\x12\x16\n" +
-	"\x06drains\x18\x11 \x01(\rR\x06drains\"M\n" +
+	"\x06drains\x18\x11 \x01(\rR\x06drains\x12\x1d\n" +
+	"\n" +
+	"disk_level\x18\x1e \x01(\rR\tdiskLevel\x12#\n" +
+	"\revent_backlog\x18\x1f \x01(\bR\feventBacklog\"M\n" +
 	"\x05Links\x12\x18\n" +
 	"\aunheard\x18\x01 \x03(\rR\aunheard\x12\x16\n" +
 	"\x06broken\x18\x02 \x01(\bR\x06broken\x12\x12\n" +

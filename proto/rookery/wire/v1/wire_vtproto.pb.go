@@ -2180,6 +2180,25 @@ func (m *Heartbeat) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		i--
 		dAtA[i] = 0x91
 	}
+	if m.EventBacklog {
+		i--
+		if m.EventBacklog {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xf8
+	}
+	if m.DiskLevel != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.DiskLevel))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xf0
+	}
 	if len(m.Gateways) > 0 {
 		for iNdEx := len(m.Gateways) - 1; iNdEx >= 0; iNdEx-- {
 			size, err := m.Gateways[iNdEx].MarshalToSizedBufferVTStrict(dAtA[:i])
@@ -3475,6 +3494,12 @@ func (m *Heartbeat) SizeVT() (n int) {
 			l = e.SizeVT()
 			n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
 		}
+	}
+	if m.DiskLevel != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.DiskLevel))
+	}
+	if m.EventBacklog {
+		n += 3
 	}
 	if m.TermsDigest != 0 {
 		n += 10
@@ -7264,6 +7289,45 @@ func (m *Heartbeat) UnmarshalVT(dAtA []byte) error {
 				return err
 			}
 			iNdEx = postIndex
+		case 30:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field DiskLevel", wireType)
+			}
+			m.DiskLevel = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.DiskLevel |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 31:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field EventBacklog", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.EventBacklog = bool(v != 0)
 		case 210:
 			if wireType != 1 {
 				return fmt.Errorf("proto: wrong wireType = %d for field TermsDigest", wireType)

@@ -1,0 +1,40 @@
+package route
+
+import (
+	"slices"
+
+	"github.com/rookery-im/rookery/internal/domain/overload"
+)
+
+// BacklogPressure returns how short of disk space the cluster is while webhook events pile up in some node's
+// shards, and DiskFine at other times. replicas lists the nodes of each Raft group.
+//
+// A Raft group is only as short of space as its best majority. So one full disk refuses no send, just as a dead node refuses none.
+func (x *Router) BacklogPressure(own Load, replicas [][]uint16) (worst overload.DiskLevel) {
+	running := map[uint16]overload.DiskLevel{x.self: own.Disk}
+	backlog := own.EventBacklog
+	for _, number := range x.directory.Nodes(x.cfg.Now()) {
+		if number != x.self {
+			load := x.directory.nodes[number].load
+			running[number], backlog = load.Disk, backlog || load.EventBacklog
+		}
+	}
+	if !backlog {
+		return overload.DiskFine
+	}
+
+	var levels []overload.DiskLevel
+	for _, nodes := range replicas {
+		levels = levels[:0]
+		for _, number := range nodes {
+			if level, ok := running[number]; ok {
+				levels = append(levels, level)
+			}
+		}
+		slices.Sort(levels)
+		if majority := len(nodes)/2 + 1; len(levels) >= majority {
+			worst = max(worst, levels[majority-1])
+		}
+	}
+	return worst
+}
