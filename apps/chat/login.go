@@ -11,6 +11,7 @@ import (
 	"github.com/rookery-im/rookery/apps/chat/plain"
 	"github.com/rookery-im/rookery/apps/chat/talk"
 	"github.com/rookery-im/rookery/client"
+	"github.com/rookery-im/rookery/internal/version"
 )
 
 // loginFlow opens an account, and prompts for whatever is missing.
@@ -352,7 +353,7 @@ func (d *loginFlow) openOnce(ctx context.Context, a account) (*client.Client, er
 	}
 	cfg := client.Config{
 		URL: a.Server, User: a.User, Password: d.password, DeviceName: "chat on " + host,
-		Encrypt: !d.given.noEncryption, AllowPlaintext: d.given.allowPlaintext, ClientName: "rookery-chat/1",
+		Encrypt: !d.given.noEncryption, AllowPlaintext: d.given.allowPlaintext, ClientName: "rookery-chat/" + version.Number(),
 	}
 	if path := d.given.tokenFile; path != "" {
 		// Read the file each time, because another program replaces the token before

@@ -12,12 +12,13 @@ import (
 	"github.com/rookery-im/rookery/bench/load/endpoint"
 	"github.com/rookery-im/rookery/bench/load/wire"
 	"github.com/rookery-im/rookery/internal/simsock"
+	"github.com/rookery-im/rookery/internal/version"
 	"github.com/rookery-im/rookery/transport/poll"
 	"github.com/rookery-im/rookery/transport/ws"
 )
 
 // clientName identifies this client in hello.
-const clientName = "rookery-bench/1"
+var clientName = "rookery-bench/" + version.Number()
 
 // Bounds of connections.
 const (

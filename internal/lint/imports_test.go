@@ -45,6 +45,7 @@ var bridges = []struct{ from, to, why string }{
 	{"cluster/shard", "persistence/raftlog", "the Raft loop hands whole updates and checkpoints to the log; copying its types would only rename them"},
 	{"cluster/media", "persistence/files", "it moves spools and checked readers between nodes; copying their types would only rename them"},
 	{"client", "internal/atomicfile", "the file store replaces its file as the commands do, and that package pulls in no server code"},
+	{"client", "internal/version", "hello names the SDK's version, and that package imports only the standard library"},
 	{"client", "internal/testing/cheaphash", "its tests build a server"},
 	{"client", "internal/testing/tally", "its tests count their checks"},
 	{"e2e", "internal/testing/tally", "the history checker counts its checks, and that package knows nothing of a server"},

@@ -22,6 +22,9 @@ var (
 	commit string
 )
 
+// Number returns the text of VERSION. The SDKs use it, because the commit of a program that imports them is not Rookery's.
+func Number() string { return strings.TrimSpace(number) }
+
 // String returns a release's number, such as 0.4.0. Any other build gets -dev, and its commit if
 // that is known: 0.4.0-dev+52004c03.
 func String() string {
@@ -29,7 +32,7 @@ func String() string {
 	if info, ok := debug.ReadBuildInfo(); ok {
 		module = info.Main.Version
 	}
-	return cmp.Or(packaged, fromSource(strings.TrimSpace(number), module, commit))
+	return cmp.Or(packaged, fromSource(Number(), module, commit))
 }
 
 // fromSource names a build that is in no package. module is the version that Go has recorded.

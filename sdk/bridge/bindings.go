@@ -3,6 +3,7 @@ package bridge
 import (
 	"context"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -31,8 +32,9 @@ func bind() *bindings {
 	s, err := schema.Load()
 	invariant.Check(err == nil, "%v", err)
 	c := compiler{s}
+	configType, _ := s.Types.Get("Config")
 	b := &bindings{
-		config:  c.named("Config", reflect.TypeFor[config]()),
+		config:  c.record("{", slices.Concat(configType.Fields, sdkField), reflect.TypeFor[config]()),
 		request: c.record("{", requestFields, reflect.TypeFor[request]()),
 		event:   c.named("Event", reflect.TypeFor[client.Event]()),
 		failure: c.named("Failure", reflect.TypeFor[error]()),

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/client"
+	"github.com/rookery-im/rookery/internal/version"
 	"github.com/rookery-im/rookery/sdk/schema"
 )
 
@@ -130,4 +131,22 @@ func FuzzCall(f *testing.F) {
 			t.Errorf("got %s", got)
 		}
 	})
+}
+
+// An operator tells the SDKs apart by the name in hello, unless the program gives its own.
+func TestClientName(t *testing.T) {
+	for text, want := range map[string]string{
+		`{"url":"http://h"}`:                                    "rookery-c/" + version.Number(),
+		`{"url":"http://h","sdk":"python"}`:                     "rookery-python/" + version.Number(),
+		`{"url":"http://h","sdk":"dart","clientName":"demo/1"}`: "demo/1",
+	} {
+		b := bind()
+		var given config
+		if err := parse([]byte(text), b.config, &given); err != nil {
+			t.Fatal(err)
+		}
+		if cfg, err := newSession(b, given, nil).clientConfig(); err != nil || cfg.ClientName != want {
+			t.Errorf("%s: %q, %v", text, cfg.ClientName, err)
+		}
+	}
 }

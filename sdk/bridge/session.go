@@ -1,6 +1,7 @@
 package bridge
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -11,6 +12,8 @@ import (
 	"sync/atomic"
 
 	"github.com/rookery-im/rookery/client"
+	"github.com/rookery-im/rookery/internal/version"
+	"github.com/rookery-im/rookery/sdk/schema"
 )
 
 // config is the schema's Config. Its own fields hide the SDK's of the same names.
@@ -18,7 +21,11 @@ type config struct {
 	client.Config
 	Store, CAFile                         string
 	TokenSource, IssuerToken, Credentials bool
+	SDK                                   string // see sdkField
 }
+
+// sdkField is the language of the SDK that calls the library. It is not in the schema, because only the SDKs set it.
+var sdkField = schema.Map[schema.Field]{{Name: "sdk", Value: schema.Field{Type: "string", Defaulted: true}}}
 
 // session is one handle. Its exported methods are internal calls of the schema.
 type session struct {
@@ -76,6 +83,7 @@ func (s *session) clientConfig() (client.Config, error) {
 		cfg.Credentials = s.askForToken
 	}
 	cfg.Logger = s.log()
+	cfg.ClientName = cmp.Or(cfg.ClientName, "rookery-"+cmp.Or(s.config.SDK, "c")+"/"+version.Number())
 
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.DialContext = s.mark.dialer(transport.DialContext)

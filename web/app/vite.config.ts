@@ -4,6 +4,7 @@ import { firstTexts, smallCatalogues } from "./catalogue-plugin.ts";
 import { elementLoader } from "./element-plugin.ts";
 import { smallEmoji } from "./emoji-plugin.ts";
 import { preloadMain } from "./preload-plugin.ts";
+import { projectVersion } from "./version-plugin.ts";
 import { serviceWorker } from "./worker-plugin.ts";
 
 // `vite` and `vite preview` pass the API on to a running node.
@@ -13,7 +14,7 @@ const source = (file: string) => fileURLToPath(new URL(`../client/src/${file}`, 
 export default defineConfig({
   // A proxy may serve the app under any path.
   base: "./",
-  plugins: [firstTexts(), smallCatalogues(), smallEmoji(), elementLoader(), preloadMain(), serviceWorker()],
+  plugins: [firstTexts(), smallCatalogues(), smallEmoji(), elementLoader(), preloadMain(), projectVersion(), serviceWorker()],
   resolve: { alias: { "@rookery/client/chats": source("chats/index.ts"), "@rookery/client": source("index.ts") } },
   build: {
     outDir: "../../transport/webapp/dist",

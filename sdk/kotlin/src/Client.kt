@@ -128,6 +128,7 @@ public class Client private constructor(override val session: Session) : Calls()
         ): Client {
             withContext(Dispatchers.IO) { Library.ensureLoaded() }
             val fields = (encode(config) as Fields).with("issuerToken", issuerToken != null).with("tokenSource", tokenSource != null)
+            fields.with("sdk", "kotlin")
             return Client(Session(Library.open(fields.with("credentials", credentials != null)), tokenSource ?: issuerToken ?: credentials))
         }
     }

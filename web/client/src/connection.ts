@@ -7,6 +7,7 @@ import { accountDeleted, loggedOut, type Login } from "./login.js";
 import { Socket, type Session } from "./socket.js";
 import { backoff, jitter, Timer } from "./timer.js";
 import type { ConnectionState, Rule } from "./types.js";
+import { version } from "./version.js";
 
 /** The close codes of docs/protocol.md that the client treats specially. */
 const closeCode = { unavailable: 1013, unauthenticated: 4101, displaced: 4102, unlinked: 4103 };
@@ -35,6 +36,7 @@ export class Connection {
   readonly clock = new ServerClock();
   readonly #WebSocket: typeof WebSocket;
   readonly #login: Login;
+  readonly #clientName: string;
   readonly #listener: ConnectionListener;
   readonly #retry = new Timer();
   readonly #renewal = new Timer();
@@ -57,7 +59,8 @@ export class Connection {
   /** Until then, the hello of an abandoned connection may still arrive and displace a newer one. */
   #lateHelloUntil = 0;
 
-  constructor(WebSocketClass: typeof WebSocket, login: Login, listener: ConnectionListener) {
+  constructor(WebSocketClass: typeof WebSocket, login: Login, listener: ConnectionListener, clientName = `rookery-js/${version}`) {
+    this.#clientName = clientName;
     this.#WebSocket = WebSocketClass;
     this.#login = login;
     this.#listener = listener;
@@ -134,7 +137,7 @@ export class Connection {
       this.#greeted = true;
       this.#token = this.#login.token;
       const acked = this.#listener.begin();
-      socket.send({ case: "hello", value: { token: this.#token, client: "rookery-js/1", acked: BigInt(acked) } }, (error) => {
+      socket.send({ case: "hello", value: { token: this.#token, client: this.#clientName, acked: BigInt(acked) } }, (error) => {
         if (error.code === "invalid_argument" && acked > 0) this.#listener.rewind();
         this.#greeted = false;
         socket.drop(error.message);

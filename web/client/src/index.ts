@@ -17,3 +17,4 @@ export type { History, MessagePage, PageOptions, SearchOptions, SearchPage } fro
 export type { Recovery, RecoveryOptions } from "./recovery.js";
 export type { BotMessage, Pieces } from "./reply.js";
 export type * from "./types.js";
+export { version } from "./version.js";

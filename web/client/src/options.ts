@@ -17,6 +17,8 @@ export interface ClientOptions extends LoginOptions {
   encrypt?: boolean;
   /** Lets a client without encryption write into conversations that others encrypt. The server can read those messages. Give it in every tab. */
   allowPlaintext?: boolean;
+  /** The program's name and version, such as `demo/1`. The server shows the first 64 bytes to its operator. The default is the SDK's name and version. */
+  clientName?: string;
   /** Gets a line for each failure, without secrets or content. The default is `console`, and false turns it off. */
   logger?: Logger | false;
 }

@@ -99,7 +99,8 @@ Object? _pass(Json request, _Text Function(_Text) function) {
 
 /// One client of the library.
 final class LibraryHandle implements Finalizable {
-  LibraryHandle(Json config) : _number = asInt(_pass(config, _open)) {
+  LibraryHandle(Json config)
+    : _number = asInt(_pass({...config, 'sdk': 'dart'}, _open)) {
     _finalizer?.attach(this, Pointer.fromAddress(_number), detach: this);
     descriptor = asInt(call({'call': 'descriptor'}));
   }

@@ -38,7 +38,7 @@ class Session:
         if self.token_source and not callable(self.token_source):
             text = "token_source, issuer_token and credentials must be functions"
             raise error("invalid_argument", text)
-        config |= {key: bool(config[key]) for key in sources}
+        config |= {key: bool(config[key]) for key in sources} | {"sdk": "python"}
         self._library = library = _library.load()
         self._handle = library.result(library.open(_library.encode("options", config)))
         self._fetched: deque[Any] = deque()

@@ -1,5 +1,5 @@
 // The element's device. All elements and tabs of one site share one for each user.
-import { Client, RookeryError, type Credentials } from "@rookery/client";
+import { Client, RookeryError, version, type Credentials } from "@rookery/client";
 import { mayInherit, newChat, readMessages, saveChat, storeNames, tablesOf } from "../../../client/src/internal";
 import { storage } from "../history/database";
 import { draftPrefix } from "../state/drafts";
@@ -69,7 +69,7 @@ export function eraseIfUnlinked(): Promise<void> {
 
 /** Opens the stored device or links a new one, and says which. */
 export async function openDevice(host: Host): Promise<"stored" | "new"> {
-  const open = (credentials?: Credentials, replaceDevice?: number) => Client.open({ url: host.url, store, failover: false, encrypt: host.encrypt, reportLost: true, logger: false, credentials, replaceDevice });
+  const open = (credentials?: Credentials, replaceDevice?: number) => Client.open({ url: host.url, clientName: `rookery-element/${version}`, store, failover: false, encrypt: host.encrypt, reportLost: true, logger: false, credentials, replaceDevice });
   const linked = await withDevice(async (device) => {
     if (device && device !== lostDevice()) return undefined;
     const wasUnlinked = !device && !lostDevice();
