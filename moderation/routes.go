@@ -20,7 +20,7 @@ var unaudited = []string{
 	"GET /v1/about", "GET /v1/overview", "GET /v1/status", "GET /v1/upgrade", "GET /v1/settings", "GET /v1/keys", "GET /v1/api-keys",
 	"GET /v1/webhooks/failed", "GET /v1/audit", "GET /v1/takedowns", "GET /v1/users", "GET /v1/users/{id}",
 	"GET /v1/server/users", "GET /v1/server/users/{id}", "GET /v1/server/groups", "GET /v1/server/group-keys/{key...}",
-	"GET /v1/actors:top", "GET /v1/actors:quarantined", "GET /v1/actors/{id}",
+	"GET /v1/actors:top", "GET /v1/actors:quarantined", "GET /v1/actors/{id}", "GET /v1/connections",
 	"GET /v1/users/{id}/purge", "GET /v1/server/users/{id}/purge",
 	"GET /v1/server/groups/{group}", "GET /v1/server/groups/{group}/members", "GET /v1/server/groups/{group}/receipts",
 	"GET /v1/server/groups/{group}/bans", "GET /v1/server/groups/{group}/invites",

@@ -22,9 +22,9 @@ import (
 )
 
 // idleSessionBytes is the heap that TestHeapOfIdleSession last measured for one session: its
-// connection (92), its hibernated record (96), its verified token (80), its user's record and
+// connection (92), its hibernated record (120), its verified token (80), its user's record and
 // attachment (72), and three indexes (20).
-const idleSessionBytes = 360
+const idleSessionBytes = 384
 
 // Most sessions are idle, so their heap decides how many a node holds. This weighs a whole node
 // with real sockets, so that it also sees what any other part keeps for a session or a user.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -373,7 +374,7 @@ func (s *network) connect(at, who string) *client {
 	i.opened++
 	c := &client{fakeNode: i, conn: i.stamp.Connection(i.opened), who: who, sent: map[string]uint64{}, errors: map[string]string{}}
 	i.clients[c.conn] = c
-	i.sessions.Opened(c.conn, frames.JSON, who)
+	i.sessions.Opened(c.conn, netip.Addr{}, frames.JSON, who)
 	c.write(`{"hello":{}}`)
 	s.runUntilIdle()
 	return c

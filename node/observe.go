@@ -16,7 +16,8 @@ import (
 func (n *Node) openObserver() error {
 	n.observer = observer.New(observer.Config{
 		Node: n.dir.Node(), Tracer: &n.tracer, Meter: &n.actorMeter, View: n.agent.View, Stuck: n.stuck.errForOperator,
-		Shards: ledShards{n.shardLoops, n.routing.shardOf},
+		Shards:      ledShards{n.shardLoops, n.routing.shardOf},
+		Connections: n.loops.walkConnections,
 		Call: func(ctx context.Context, node, path string) (io.ReadCloser, error) {
 			return n.media.CallActors(ctx, node, path) // it is opened later
 		},

@@ -100,7 +100,7 @@ func (h handler) Opened(id conns.ID, info conns.Info) {
 	if info.Subprotocol == ws.Protobuf {
 		enc = frames.Protobuf
 	}
-	h.sessions.Opened(h.idPrefix().Connection(uint64(id)), enc, info.Token)
+	h.sessions.Opened(h.idPrefix().Connection(uint64(id)), info.Remote.Addr(), enc, info.Token)
 	h.conns.SetDeadline(id, time.Now().Add(h.node.cfg.HelloTimeout), session.CloseUnauthenticated)
 }
 
@@ -137,7 +137,7 @@ func (h handler) Closed(id conns.ID, code uint16, err error) {
 	if errors.Is(err, conns.ErrUnfinished) {
 		h.sessions.Unfinished(conn)
 	}
-	h.sessions.TraceClose(conn, code, conns.Cause(err))
+	h.sessions.NoteClose(conn, code, conns.Cause(err))
 	h.sessions.Closed(conn)
 }
 
@@ -149,13 +149,14 @@ func (l streamHandler) Opened(id uint64, h events.Hello) {
 		l.node.streams.Close(id, session.CloseUnavailable, agent.ErrJoining.Error())
 		return
 	}
-	l.sessions.Stream(l.idPrefix().Stream(id), session.Identity{User: h.User, Device: h.Device, Linked: h.Linked, Expires: h.Expires}, h.After, h.Heartbeat)
+	who := session.Identity{User: h.User, Device: h.Device, Linked: h.Linked, Expires: h.Expires}
+	l.sessions.Stream(l.idPrefix().Stream(id), h.From, h.Client, who, h.After, h.Heartbeat)
 }
 
 func (l streamHandler) Drained(id uint64) { l.sessions.Drained(l.idPrefix().Stream(id)) }
 
 func (l streamHandler) Closed(id uint64, code uint16, reason string) {
 	conn := l.idPrefix().Stream(id)
-	l.sessions.TraceClose(conn, code, reason)
+	l.sessions.NoteClose(conn, code, reason)
 	l.sessions.Closed(conn)
 }

@@ -11,6 +11,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/url"
 	"os"
 	"slices"
 	"strings"
@@ -64,7 +65,7 @@ Commands:
   setting unset NAME         end that value; each node uses its own or its inherited one again
        [--yes]               also end the inherited values, even if that lowers a limit that deletes
   user list [--json]         list the accounts
-  user show ID [--json]      show an account and its devices, but no messages
+  user show ID [--json]      show an account, its devices and its recent closes, but no messages
   user password ID           set a new password, read from the terminal or standard input
        [--password-file F]   read it from a file instead
   user unlink ID DEVICE      unlink a device, which then erases its chats
@@ -77,6 +78,11 @@ Commands:
   user delete ID             delete an account and its waiting messages permanently
        [--media]             also delete all its uploads
        [--yes]               do not ask; a script needs it
+  connections [--json]       list the open connections of all nodes
+       [--user ID]           only those of this user; also --address IP and --node NUMBER
+       [--closed]            list recent closes instead, each with its code and reason
+       [--by COLUMN]         count them by address, client or node, the largest first
+       [--limit 100]         how many rows, 10000 at most
   actor top [--json]         show the busiest actors, shards and senders of all nodes
        [--for 5s]            how long to measure, 20s at most
        [--limit 10]          how many of each, 100 at most
@@ -145,6 +151,8 @@ type call struct {
 	limited bool          // --limit is given
 	waits   bool          // --wait is given
 
+	connectionQuery url.Values // see addConnectionFlags
+
 	passwordFile string
 	backup       backupFlags
 }
@@ -208,6 +216,8 @@ func run(ctx context.Context, c *call, args []string) error {
 		return c.actor(ctx, words[1:])
 	case len(words) > 0 && words[0] == "trace":
 		return c.trace(ctx, words[1:])
+	case line == "connections":
+		return c.connections(ctx)
 	case line == "invite":
 		return c.invite(ctx)
 	case len(words) > 0 && words[0] == "key":
@@ -230,6 +240,7 @@ func (c *call) parse(args []string) (words []string, err error) {
 	f.StringVar(&c.admin, "admin", cmp.Or(plaintext.Unquote(os.Getenv("ROOKERY_ADMIN")), "127.0.0.1:9090"), "")
 	f.StringVar(&c.passwordFile, "password-file", "", "")
 	c.backup.add(f)
+	c.addConnectionFlags(f)
 	f.BoolVar(&c.json, "json", false, "")
 	f.IntVar(&c.limit, "limit", 100, "")
 	f.StringVar(&c.ttl, "ttl", "", "")
@@ -288,8 +299,10 @@ func (c *call) checkFlags(line string) error {
 		return errors.New("--media belongs to user delete")
 	case c.until != nil && !strings.HasPrefix(line, "user ban "):
 		return errors.New("--until belongs to user ban")
-	case c.about != nil && !strings.HasPrefix(line, "audit"):
-		return errors.New("--user belongs to audit")
+	case c.about != nil && !strings.HasPrefix(line, "audit") && line != "connections":
+		return errors.New("--user belongs to audit and connections")
+	case len(c.connectionQuery) > 0 && line != "connections":
+		return errors.New("--address, --node, --by and --closed belong to connections")
 	case c.period != 0 && line != "actor top" && !strings.HasPrefix(line, "trace"):
 		return errors.New("--for belongs to actor top and trace")
 	case c.whenSafe && line != "drain":

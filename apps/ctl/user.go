@@ -15,6 +15,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/rookery-im/rookery/internal/domain/ident"
+	"github.com/rookery-im/rookery/internal/domain/observe"
 	"github.com/rookery-im/rookery/transport/directory"
 )
 
@@ -126,14 +127,38 @@ func (c *call) listUsers(ctx context.Context) error {
 	return nil
 }
 
+// shownUser is the output of `user show --json`.
+type shownUser struct {
+	directory.UserDetails
+	RecentCloses      *observe.Connections `json:"recentCloses,omitempty"`
+	RecentClosesError string               `json:"recentClosesError,omitempty"`
+}
+
 func (c *call) showUser(ctx context.Context, path string) error {
 	var u directory.UserDetails
 	if err := c.send(ctx, http.MethodGet, path, nil, &u); err != nil {
 		return err
 	}
+	closes, closesErr := c.closesOf(ctx, u.User.User) // the account is worth showing without them
 	if c.json {
-		return c.printEscaped(u)
+		all := shownUser{UserDetails: u, RecentCloses: &closes}
+		if closesErr != nil {
+			all.RecentCloses, all.RecentClosesError = nil, closesErr.Error()
+		}
+		return c.printEscaped(all)
 	}
+
+	c.printUser(u)
+	fmt.Fprintln(c.out)
+	if closesErr != nil {
+		fmt.Fprintf(c.out, "Recent closes are not available: %s\n", shown(closesErr.Error()))
+		return nil
+	}
+	c.printConnections(observe.ConnectionQuery{Closed: true}, closes)
+	return nil
+}
+
+func (c *call) printUser(u directory.UserDetails) {
 	table(c.out, func(w io.Writer) {
 		fmt.Fprintf(w, "user\t%s\nname\t%s\ncreated\t%s\nbanned\t%s\npassword\t%s\n",
 			u.User.User, shown(u.Name), u.CreatedAt.Format(time.RFC3339), banOf(u.User), yes(u.HasPassword))
@@ -141,7 +166,7 @@ func (c *call) showUser(ctx context.Context, path string) error {
 	})
 	if len(u.Devices) == 0 {
 		fmt.Fprintln(c.out, "\nNo device is linked.")
-		return nil
+		return
 	}
 	table(c.out, func(w io.Writer) {
 		fmt.Fprintln(w, "\nDEVICE\tLINKED\tLAST SEEN\tWAITING\tNAME")
@@ -153,7 +178,6 @@ func (c *call) showUser(ctx context.Context, path string) error {
 			fmt.Fprintf(w, "%d\t%s\t%s\t%d\t%s\n", d.Device, d.LinkedAt.Format(time.RFC3339), seen, d.Waiting, shown(d.Name))
 		}
 	})
-	return nil
 }
 
 // shown quotes a user's text if it has characters that a terminal would act on or hide.

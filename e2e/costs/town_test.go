@@ -3,6 +3,7 @@ package costs
 import (
 	"fmt"
 	"math/rand/v2"
+	"net/netip"
 	"slices"
 	"testing"
 	"time"
@@ -65,7 +66,7 @@ func newTown(t *testing.T, hibernateAfter time.Duration) *town {
 		d.name, d.account = fmt.Sprintf("+49151%07d", i), uint64(w.node.now.UnixMilli())
 		w.node.ask(d.name, &nodepb.Ask{Body: &nodepb.Ask_Register{Register: &nodepb.Register{}}})
 		w.node.ask(d.name, &nodepb.Ask{Body: &nodepb.Ask_LinkDevice{LinkDevice: &nodepb.LinkDevice{}}})
-		w.node.sessions.Opened(uint64(i+1), frames.Protobuf, "")
+		w.node.sessions.Opened(uint64(i+1), netip.Addr{}, frames.Protobuf, "")
 		w.write(i, wire.AppendHello(w.out[:0], d.name, "costs", 0))
 	}
 	w.node.settle()

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -68,7 +69,7 @@ func (s *sockets) accept(d *device) *socket {
 	}
 	c := &socket{node: s.node, loop: loop, id: s.node.routing.stamp.OfLoop(loop).Connection(s.next), device: d, began: s.node.world.now, asked: map[string]micros{}}
 	s.open[c.id], s.opened[c.id] = c, true
-	s.node.post(func() { s.node.sessions[c.loop].Opened(c.id, frames.Protobuf, "") })
+	s.node.post(func() { s.node.sessions[c.loop].Opened(c.id, netip.Addr{}, frames.Protobuf, "") })
 	return c
 }
 

@@ -20,6 +20,21 @@ var (
 	ErrUnfinished = errors.New("conns: the last message was incomplete")
 )
 
+// ownReason is the error of a close that no exported error describes. Its text is the close frame's reason.
+type ownReason string
+
+func (r ownReason) Error() string { return string(r) }
+
+const (
+	errNoHello    ownReason = "no hello in time; the first frame must be hello"
+	errCrowded    ownReason = "too many connections from this address have not sent hello yet"
+	errRestarting ownReason = "restarting"
+)
+
+func (r ownReason) closeWith(code uint16) closeInfo {
+	return closeInfo{code: code, reason: string(r), err: r, by: byServer}
+}
+
 // tokenEnds is the reason at a session's deadline, which can be hours before its token expires.
 const tokenEnds = "the token has expired or expires soon"
 
@@ -28,6 +43,9 @@ const tokenEnds = "the token has expired or expires soon"
 func Cause(err error) string {
 	if v, ok := errors.AsType[*ws.Violation](err); ok {
 		return v.Reason
+	}
+	if r, ok := errors.AsType[ownReason](err); ok {
+		return string(r)
 	}
 	switch {
 	case errors.Is(err, ErrSilent):
@@ -191,7 +209,9 @@ func (c *Conns) Authenticated(id ID) {
 func (c *Conns) evictUnauthenticated(id ID) {
 	c.Post(func() {
 		if r := c.table.find(id); r != nil && r.ticket != 0 {
-			c.Close(id, ws.CloseTryLater, "too many connections from this address have not sent hello yet")
+			if r.state == open {
+				c.beginClose(id, r, errCrowded.closeWith(ws.CloseTryLater))
+			}
 			r.end = c.now.after(tickLength) // it does not linger
 			c.table.schedule(id, r.end)
 		}

@@ -460,6 +460,7 @@ func TestDeadline(t *testing.T) {
 		c, id := n.open()
 		other, spared := n.open()
 		n.on(func() {
+			n.conns.Authenticated(id)
 			n.conns.SetDeadline(id, n.clock.now().Add(5*time.Second), 4101)
 			n.conns.SetDeadline(spared, n.clock.now().Add(5*time.Second), 4101)
 			n.conns.SetDeadline(spared, n.clock.now().Add(1000*24*time.Hour), 4101)
@@ -475,6 +476,14 @@ func TestDeadline(t *testing.T) {
 		n.pass(time.Second)
 		other.send("still here")
 		n.next("message")
+
+		// Before hello, the cause is not the token.
+		n.on(func() { n.conns.SetDeadline(spared, n.clock.now().Add(time.Second), 4101) })
+		n.pass(2 * time.Second)
+		n.pass(2 * helloCheck) // see extendHello
+		if got := n.next("closed"); got.id != spared || !strings.Contains(Cause(got.err), "no hello in time") {
+			t.Errorf("%+v", got)
+		}
 	})
 }
 

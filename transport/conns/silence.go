@@ -46,15 +46,14 @@ func (r *record) startAnswerTime(now tick) {
 }
 
 // awaitsInput reports whether a connection is overdue because a frame has not arrived.
-func (r *record) awaitsInput(f closeInfo) bool {
-	noHello := errors.Is(f.err, ErrDeadline) && r.flags&isAuthenticated == 0
-	return noHello || errors.Is(f.err, ErrSilent) || errors.Is(f.err, ErrPartial)
+func (f closeInfo) awaitsInput() bool {
+	return errors.Is(f.err, errNoHello) || errors.Is(f.err, ErrSilent) || errors.Is(f.err, ErrPartial)
 }
 
 // readIfOverdue reads a connection out of turn, if its unread input may save it from being closed. It reads at most
 // about one message, so a client cannot stay by flooding.
 func (c *Conns) readIfOverdue(id ID, r *record) {
-	for left := r.messageLimit(&c.cfg); left >= 0 && r.state == open && r.awaitsInput(c.overdue(r)); {
+	for left := r.messageLimit(&c.cfg); left >= 0 && r.state == open && c.overdue(r).awaitsInput(); {
 		n := c.backend(id).ReadNow(id)
 		if n == 0 {
 			return

@@ -129,7 +129,7 @@ func (c *Conns) sendHeartbeat(id ID, r *record) {
 func (c *Conns) overdue(r *record) closeInfo {
 	switch {
 	case r.end.reached(c.now) && r.flags&isAuthenticated == 0:
-		return closeInfo{code: r.endCode, reason: "no hello in time; the first frame must be hello", err: ErrDeadline, by: byServer}
+		return errNoHello.closeWith(r.endCode)
 	case r.end.reached(c.now):
 		return closeInfo{code: r.endCode, reason: tokenEnds, err: ErrDeadline, by: byServer}
 	case r.slow != never && r.slow.after(c.cfg.Slow).reached(c.now):

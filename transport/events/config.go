@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"net/netip"
 	"time"
 
 	"github.com/rookery-im/rookery/internal/domain/limits"
@@ -28,6 +29,10 @@ type Hello struct {
 	Expires   time.Time     // of the token; zero means never
 	After     uint64        // the seq after which the stream begins, or 0
 	Heartbeat time.Duration // as requested, or 0
+
+	// Set by Serve.
+	From   netip.Addr
+	Client string // the User-Agent
 }
 
 // Slots counts streams toward the node's connection limit.

@@ -34,13 +34,14 @@ type world struct {
 	inbox []func()
 	full  bool
 
-	slots   int
-	noSlot  error
-	giveUp  []time.Duration
-	trace   []string
-	hellos  map[uint64]Hello
-	answer  func(id uint64, h Hello) // what the sessions do when a stream opens
-	expires time.Duration
+	slots    int
+	noSlot   error
+	giveUp   []time.Duration
+	trace    []string
+	hellos   map[uint64]Hello
+	lastCode uint16                   // of Closed
+	answer   func(id uint64, h Hello) // what the sessions do when a stream opens
+	expires  time.Duration
 }
 
 func newWorld(t *testing.T, change func(*Config)) *world {
@@ -169,7 +170,8 @@ func (w *world) Opened(id uint64, h Hello) {
 	w.answer(id, h)
 }
 func (w *world) Drained(id uint64) { w.trace = append(w.trace, fmt.Sprintf("drained %d", id)) }
-func (w *world) Closed(id uint64, _ uint16, _ string) {
+func (w *world) Closed(id uint64, code uint16, _ string) {
+	w.lastCode = code
 	w.trace = append(w.trace, fmt.Sprintf("closed %d", id))
 }
 
@@ -403,6 +405,9 @@ func TestClientThatIsStuck(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		w.round()
 		w.expect("closed 1")
+		if w.lastCode != closeSlow {
+			t.Errorf("the session was closed with %d", w.lastCode)
+		}
 		if took := time.Since(start); took > 11*time.Second || w.s.Pending(first) != 0 || w.slotsInUse() != 0 {
 			t.Errorf("after %v: %d wait, %d slots", took, w.s.Pending(first), w.slotsInUse())
 		}

@@ -27,6 +27,7 @@ func (s *Streams) Serve(w http.ResponseWriter, r *http.Request, from netip.Addr,
 		return f
 	}
 	defer s.release(from)
+	hello.From, hello.Client = from, r.UserAgent()
 	st := newStream((s.ids.Add(1)-1)%lastID + 1)
 	// finish runs first, so that a late begin finds the stream over.
 	defer s.report(st, gone)
@@ -43,6 +44,9 @@ func (s *Streams) Serve(w http.ResponseWriter, r *http.Request, from netip.Addr,
 	heartbeat, _ := st.times()
 	s.cfg.Slots.SetUserTimeout(r, 2*heartbeat)
 	end := newWriter(s, st, w, r).run()
+	if end == endStuck {
+		s.report(st, stuck)
+	}
 	s.cfg.Slots.SetUserTimeout(r, 0)
 	s.cfg.Metrics.ended.WithLabelValues(end).Inc()
 	s.cfg.Log.Debug("event stream ended", "user", hello.User, "device", hello.Device, "end", end)

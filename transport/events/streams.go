@@ -55,6 +55,7 @@ type kind uint8
 const (
 	drained kind = iota
 	expired
+	stuck
 	gone
 )
 
@@ -129,6 +130,8 @@ func (s *Streams) Round() {
 			s.cfg.Sessions.Drained(r.st.id)
 		case expired:
 			s.Close(r.st.id, closeUnauthenticated, "the token has expired or expires soon")
+		case stuck:
+			s.Close(r.st.id, closeSlow, "slow consumer")
 		case gone:
 			delete(s.byID, r.st.id)
 			s.closed = append(s.closed, closedStream{r.st.id, ending{closeLost, "the event stream ended"}})

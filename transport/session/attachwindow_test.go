@@ -1,6 +1,7 @@
 package session
 
 import (
+	"net/netip"
 	"testing"
 	"time"
 
@@ -15,7 +16,7 @@ func congested(t *testing.T) *scene {
 	s := newScene(t, func(c *Config) { c.Limits.Hellos.Burst = 2 * limits.AttachWindow })
 	const hello = `{"ref":1,"hello":{"token":"good"}}`
 	for i := range uint64(limits.AttachWindow) {
-		s.g.Opened(100+i, frames.JSON, "")
+		s.g.Opened(100+i, netip.Addr{}, frames.JSON, "")
 		s.g.Message(100+i, frames.JSON, []byte(hello))
 		s.g.Closed(100 + i) // the leader still has its Attach
 	}

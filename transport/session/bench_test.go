@@ -3,6 +3,7 @@ package session
 import (
 	"log/slog"
 	"maps"
+	"net/netip"
 	"slices"
 	"testing"
 	"time"
@@ -56,7 +57,7 @@ func benchGateway(t testing.TB, enc frames.Encoding) (*Gateway, *quiet) {
 
 func join(t testing.TB, g *Gateway, enc frames.Encoding, conn uint64) {
 	t.Helper()
-	g.Opened(conn, enc, "")
+	g.Opened(conn, netip.Addr{}, enc, "")
 	g.Message(conn, enc, message(t, enc, &clientpb.ClientFrame{Body: &clientpb.ClientFrame_Hello{Hello: &clientpb.Hello{Token: "good"}}}))
 	g.Deliver(conn, &nodepb.Attached{Session: 5})
 	g.Deliver(conn, &nodepb.Page{Session: 5, End: true})

@@ -32,6 +32,7 @@ func (g *Gateway) Closed(conn uint64) {
 	}
 	g.readClock()
 	g.table.remove(s)
+	g.table.clients.release(&s.peer)
 	g.metrics.Sessions.Dec()
 	g.markClosing(s)
 	g.output.recycle(s)
@@ -60,7 +61,7 @@ func (g *Gateway) close(s *session, code uint16, reason string) {
 	if code == CloseUnavailable && s.active != nil {
 		g.metrics.FailedSends.Add(float64(len(s.active.pending)))
 	}
-	g.traceClosed(s.user, s.device, code, reason)
+	g.noteClose(s, s.user, s.device, code, reason)
 	g.output.sendNow(s)
 	g.markClosing(s)
 	g.conns.Close(s.conn, code, reason)
@@ -86,7 +87,7 @@ func (g *Gateway) kicked(s *session, m *nodepb.Kick) {
 	}
 	g.readClock()
 	if s.state != closing {
-		g.traceClosed(s.user, s.device, uint16(m.GetCode()), m.GetReason())
+		g.noteClose(s, s.user, s.device, uint16(m.GetCode()), m.GetReason())
 		g.output.sendNow(s)
 		g.markClosing(s)
 	} else if s.kick() == nil { // the connection is closing already, and the client may be slow to finish that

@@ -2,6 +2,7 @@ package session
 
 import (
 	"fmt"
+	"net/netip"
 	"testing"
 	"time"
 
@@ -103,7 +104,7 @@ func TestRejectedSessionThatCloses(t *testing.T) {
 	s := newScene(t, func(c *Config) { c.Limits.Hellos = Rate{1, 1} })
 	s.attach()
 	for conn := uint64(8); conn < 10; conn++ {
-		s.g.Opened(conn, frames.JSON, "")
+		s.g.Opened(conn, netip.Addr{}, frames.JSON, "")
 		s.g.Message(conn, frames.JSON, []byte(`{"hello":{"token":"good"}}`))
 	}
 	s.g.Flush()

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"net/netip"
 	"testing"
 	"time"
 
@@ -50,7 +51,7 @@ func TestFloodBeforeHelloDoesNotPauseOthers(t *testing.T) {
 	s := newScene(t, nil)
 	s.open()
 	s.floodUntilPaused()
-	s.g.Opened(8, frames.JSON, "")
+	s.g.Opened(8, netip.Addr{}, frames.JSON, "")
 	s.g.Overhead(8, limits.Token)
 	s.expect()
 }

@@ -3,8 +3,8 @@ package session
 import (
 	"errors"
 	"math"
+	"net/netip"
 	"strconv"
-	"strings"
 	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -30,8 +30,9 @@ type handshake struct {
 }
 
 // Opened starts a session for a new connection. The caller limits the time until Conns.Admit.
-func (g *Gateway) Opened(conn uint64, enc frames.Encoding, bearer string) {
-	s := &session{conn: conn, enc: enc, bearer: bearer}
+func (g *Gateway) Opened(conn uint64, from netip.Addr, enc frames.Encoding, bearer string) {
+	g.readClock()
+	s := &session{conn: conn, enc: enc, bearer: bearer, peer: g.newPeer(from)}
 	g.table.add(s)
 	g.metrics.Sessions.Inc()
 	if bearer != "" {
@@ -42,15 +43,16 @@ func (g *Gateway) Opened(conn uint64, enc frames.Encoding, bearer string) {
 // Stream starts a receive-only session for an authenticated device. Delivery starts after the
 // given seq, or after the device's cursor if that is higher. If the session cannot start, the
 // connection is closed before anything is sent.
-func (g *Gateway) Stream(conn uint64, who Identity, after uint64, heartbeat time.Duration) {
-	s := &session{conn: conn, enc: frames.EventStream, written: after}
-	g.table.add(s)
-	g.metrics.Sessions.Inc()
+func (g *Gateway) Stream(conn uint64, from netip.Addr, client string, who Identity, after uint64, heartbeat time.Duration) {
 	g.readClock()
+	s := &session{conn: conn, enc: frames.EventStream, written: after, peer: g.newPeer(from)}
+	g.table.add(s)
+	g.table.clients.set(&s.peer, client)
+	g.metrics.Sessions.Inc()
 	arrival, wait := g.handshake.limiter.take(deviceKey{who.User, who.Device}, g.clock())
 	if wait > 0 {
 		g.metrics.RejectedHellos.Inc()
-		g.traceClosed(who.User, who.Device, CloseUnavailable, tooOften)
+		g.noteClose(s, who.User, who.Device, CloseUnavailable, tooOften)
 		g.close(s, CloseUnavailable, tooOften)
 		return
 	}
@@ -81,6 +83,7 @@ func (h *handshake) frame(s *session, f *clientpb.ClientFrame, broken *nodepb.Fa
 }
 
 func (h *handshake) hello(s *session, ref uint32, m *clientpb.Hello) {
+	h.g.table.clients.set(&s.peer, m.GetClient())
 	if s.tokenOf(m) == "" {
 		h.g.close(s, CloseUnauthenticated, "hello.token: missing")
 		return
@@ -93,11 +96,11 @@ func (h *handshake) hello(s *session, ref uint32, m *clientpb.Hello) {
 func (h *handshake) identified(s *session, m *clientpb.Hello, who Identity) {
 	arrival, wait := h.limiter.take(deviceKey{who.User, who.Device}, h.clock())
 	if wait > 0 {
-		h.traceClosed(who.User, who.Device, CloseUnavailable, tooOften)
+		h.g.noteClose(s, who.User, who.Device, CloseUnavailable, tooOften)
 		h.reject(s, wait)
 		return
 	}
-	h.attach(s, who, arrival, m.GetHeartbeat(), &nodepb.Attach{Acked: m.GetAcked(), Client: strings.ToValidUTF8(m.GetClient()[:min(len(m.GetClient()), limits.Client)], "")})
+	h.attach(s, who, arrival, m.GetHeartbeat(), &nodepb.Attach{Acked: m.GetAcked()})
 }
 
 // attach asks the user's actor to make the connection its device's session.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/netip"
 	"strings"
 	"testing"
 	"time"
@@ -118,11 +119,11 @@ func (s *scene) Identify(token string) (Identity, error) {
 
 // What a test does.
 
-func (s *scene) open() { s.g.Opened(7, frames.JSON, "") }
+func (s *scene) open() { s.g.Opened(7, netip.Addr{}, frames.JSON, "") }
 
 // openWith is a connection whose upgrade brought a token.
 func (s *scene) openWith(bearer string) {
-	s.g.Opened(7, frames.JSON, bearer)
+	s.g.Opened(7, netip.Addr{}, frames.JSON, bearer)
 	s.g.Flush()
 	s.maybeHibernate()
 }

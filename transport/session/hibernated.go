@@ -18,6 +18,7 @@ type hibernated struct {
 	device  uint32
 	others  uint32 // head of a list of siblings
 	watches uint32 // head of a list of hibernatedWatch
+	peer    peer
 	user    slab.Name
 	enc     frames.Encoding
 	pinged  uint8 // see pings.period
@@ -40,7 +41,7 @@ const hibernatedWatches = 16
 // no field for it: it begins the list, behind a sibling with the unused number 0.
 type sibling struct{ device, next uint32 }
 
-// hibernatedSet holds the hibernated sessions. That of a user with one device costs 96 bytes,
+// hibernatedSet holds the hibernated sessions. That of a user with one device costs 120 bytes,
 // 5 to 11 in the index, and 36 for each watch; see TestHibernatedMemory.
 type hibernatedSet struct {
 	records  slab.Slab[hibernated]
@@ -77,7 +78,7 @@ func (p *hibernatedSet) add(s *session) {
 	n, r := p.records.Take()
 	*r = hibernated{
 		conn: s.conn, number: s.number, account: s.account, written: s.written, cursor: s.cursor, after: s.after, sends: s.sends,
-		device: s.device, user: p.names.Make(s.user), enc: s.enc,
+		device: s.device, user: p.names.Make(s.user), enc: s.enc, peer: s.peer,
 	}
 	if s.active != nil {
 		for user, w := range s.active.watched {
@@ -134,7 +135,7 @@ func (p *hibernatedSet) takeWatches(first uint32) map[string]watch {
 func (p *hibernatedSet) take(n uint32) *session {
 	r := p.records.At(n)
 	s := &session{
-		conn: r.conn, enc: r.enc, state: attached, stream: live, drained: true,
+		conn: r.conn, enc: r.enc, peer: r.peer, state: attached, stream: live, drained: true,
 		user: p.user(r), device: r.device, number: r.number, account: r.account, sends: r.sends,
 		written: r.written, cursor: r.cursor, after: r.after, secret: p.secrets[n],
 	}
@@ -159,5 +160,5 @@ func (p *hibernatedSet) take(n uint32) *session {
 
 // bytes returns the memory in use.
 func (p *hibernatedSet) bytes() int {
-	return 96*p.records.Records() + 8*p.siblings.Records() + 36*p.watches.Records() + p.names.Bytes() + p.index.Bytes()
+	return 120*p.records.Records() + 8*p.siblings.Records() + 36*p.watches.Records() + p.names.Bytes() + p.index.Bytes()
 }

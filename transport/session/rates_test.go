@@ -3,6 +3,7 @@ package session
 import (
 	"fmt"
 	"math/rand/v2"
+	"net/netip"
 	"testing"
 	"time"
 
@@ -29,7 +30,7 @@ func TestRatesOutliveConnections(t *testing.T) {
 		t.Errorf("after connecting anew %d of four are refused, want 3", n)
 	}
 	// The new connection of a takeover is there before the old one has gone.
-	s.g.Opened(8, frames.JSON, "")
+	s.g.Opened(8, netip.Addr{}, frames.JSON, "")
 	s.g.Message(8, frames.JSON, []byte(`{"hello":{"token":"good"}}`+"\n"+`{"ping":{}}`))
 	s.g.Closed(7)
 	if n := len(s.g.rates.byDevice); n != 1 {

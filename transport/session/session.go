@@ -46,6 +46,8 @@ type session struct {
 	enc    frames.Encoding
 	bearer string
 
+	peer peer
+
 	state  state
 	stream stream
 	// leaving: goAway was written.
@@ -68,6 +70,8 @@ type session struct {
 	ackedLately bool
 	// behind: entries may wait for it. It counts only while it is not registered.
 	behind bool
+	// closeNoted: the closeLog has the cause of its end.
+	closeNoted bool
 	// broken counts the broken frames before hello.
 	broken      uint8
 	attachState attachState

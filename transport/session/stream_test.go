@@ -3,6 +3,7 @@ package session
 import (
 	"fmt"
 	"math/rand/v2"
+	"net/netip"
 	"os"
 	"strings"
 	"testing"
@@ -17,7 +18,7 @@ import (
 
 // stream begins a session that only listens, as the scene's connection.
 func (s *scene) stream(after uint64) {
-	s.g.Stream(7, Identity{User: "alice", Device: 1, Expires: s.now.Add(time.Hour)}, after, 20*time.Second)
+	s.g.Stream(7, netip.Addr{}, "", Identity{User: "alice", Device: 1, Expires: s.now.Add(time.Hour)}, after, 20*time.Second)
 	s.g.Flush()
 }
 

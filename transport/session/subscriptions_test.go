@@ -2,6 +2,7 @@ package session
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -101,7 +102,7 @@ func TestSubscriptionCatchesUpThenFollows(t *testing.T) {
 // was added again after the removal.
 func TestSessionsShareAFeed(t *testing.T) {
 	s := newFeedScene(t)
-	s.g.Opened(8, frames.JSON, "good")
+	s.g.Opened(8, netip.Addr{}, frames.JSON, "good")
 	s.g.Message(8, frames.JSON, []byte(`{"hello":{}}`+"\n"+subscribeLine))
 	s.g.Deliver(8, &nodepb.Attached{Session: 6, Account: 77})
 	s.g.Flush()
@@ -126,7 +127,7 @@ func TestSessionsShareAFeed(t *testing.T) {
 func TestGatewayBoundsItsOpenPages(t *testing.T) {
 	s := newChannelScene(t)
 	for conn := uint64(100); conn < 102+limits.ChannelReads; conn++ {
-		s.g.Opened(conn, frames.JSON, "good")
+		s.g.Opened(conn, netip.Addr{}, frames.JSON, "good")
 		s.g.Message(conn, frames.JSON, []byte(`{"hello":{}}`+"\n"+subscribeLine))
 		s.g.Deliver(conn, &nodepb.Attached{Session: conn, Account: 77})
 	}

@@ -13,6 +13,7 @@ type table struct {
 	byConn     map[uint64]*session // the sessions that are awake
 	awake      []*session          // the same, for scanning
 	hibernated *hibernatedSet
+	clients    clientNames
 	peak       int // the most that were awake since the last shrink
 	next       int // where in awake the scan continues
 	toScan     int // sessions still to be scanned for this sweep

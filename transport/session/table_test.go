@@ -3,6 +3,7 @@ package session
 import (
 	"fmt"
 	"log/slog"
+	"net/netip"
 	"reflect"
 	"runtime"
 	"slices"
@@ -30,7 +31,7 @@ func TestHibernationKeepsTheSession(t *testing.T) {
 			s := session{
 				conn: 1<<40 | 7, enc: frames.EventStream, state: attached, stream: live, drained: true, user: user, device: 4,
 				number: 1<<33 | 5, account: 1<<62 | 2, sends: 6, written: 1 << 50, cursor: 1<<50 - 1, after: 1<<63 | 1, others: others,
-				generation: uint32(len(user) % 2 * 3),
+				generation: uint32(len(user) % 2 * 3), peer: peer{address: [16]byte{15: 1}, opened: 8, client: 2},
 			}
 			if len(others) > 1 {
 				s.active = &activity{watched: map[string]watch{user: {ref: 3, allowed: true}, "erin": {queued: true}}}
@@ -51,8 +52,8 @@ func TestHibernationKeepsTheSession(t *testing.T) {
 // A new field of session must be added to one of these lists, after deciding whether the
 // record needs it.
 func TestHibernationCoversEveryField(t *testing.T) {
-	kept := []string{"conn", "enc", "user", "device", "generation", "number", "account", "sends", "written", "cursor", "after", "others", "secret"}
-	same := []string{"state", "attachState", "stream", "leaving", "redirected", "drained", "throttled", "copiesFull", "outdated", "skipped", "out", "dirty", "retrying", "active", "reread"}                 // equal for all sessions that can hibernate
+	kept := []string{"conn", "enc", "user", "device", "generation", "number", "account", "sends", "written", "cursor", "after", "others", "secret", "peer"}
+	same := []string{"state", "attachState", "stream", "leaving", "redirected", "drained", "throttled", "copiesFull", "outdated", "skipped", "out", "dirty", "retrying", "active", "reread", "closeNoted"}   // equal for all sessions that can hibernate
 	past := []string{"bearer", "anonymous", "broken", "ref", "heartbeat", "waited", "backlog", "index", "touched", "changesSeen", "from", "reattaches", "retryHello", "helloAt", "hello", "check", "behind"} // unused after drained, or set on waking
 	lost := []string{"skippedTotal"}                                                                                                                                                                         // not needed once the device has acked everything
 	measuredAgain := []string{"pace", "ackedLately"}
@@ -63,7 +64,7 @@ func TestHibernationCoversEveryField(t *testing.T) {
 			t.Errorf("does session.%s survive hibernation?", name)
 		}
 	}
-	if n := reflect.TypeFor[hibernated]().Size(); n != 96 {
+	if n := reflect.TypeFor[hibernated]().Size(); n != 120 {
 		t.Errorf("a record takes %d bytes", n)
 	}
 }
@@ -156,7 +157,7 @@ func attachMany(t testing.TB, sessions int) *Gateway {
 	}
 	for i := range sessions {
 		conn := uint64(i + 1)
-		g.Opened(conn, frames.JSON, "")
+		g.Opened(conn, netip.Addr{}, frames.JSON, "")
 		g.Message(conn, frames.JSON, fmt.Appendf(nil, `{"hello":{"token":"+49151%08d"}}`, i))
 		g.Deliver(conn, &nodepb.Attached{Session: conn})
 		g.Deliver(conn, &nodepb.Page{Session: conn, End: true})
@@ -175,7 +176,7 @@ func attachMany(t testing.TB, sessions int) *Gateway {
 	return g
 }
 
-// An idle session takes about 110 bytes, and the collector looks at none of them.
+// An idle session takes about 135 bytes, and the collector looks at none of them.
 func TestHibernatedMemory(t *testing.T) {
 	const sessions = 50_000
 	attachMany(t, 1) // what is made once
@@ -192,10 +193,10 @@ func TestHibernatedMemory(t *testing.T) {
 	runtime.ReadMemStats(&after)
 	bytes := float64(after.HeapAlloc-before.HeapAlloc) / sessions
 	objects := float64(after.HeapObjects-before.HeapObjects) / sessions
-	if bytes > 116 || objects > 0.05 {
+	if bytes > 140 || objects > 0.05 {
 		t.Errorf("%.0f bytes and %.3f objects for each session", bytes, objects)
 	}
-	if own := float64(g.table.hibernated.bytes()) / sessions; own > 108 {
+	if own := float64(g.table.hibernated.bytes()) / sessions; own > 132 {
 		t.Errorf("%.0f bytes in the slabs for each session", own)
 	}
 	runtime.KeepAlive(g)

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"net/netip"
 	"testing"
 
 	"github.com/rookery-im/rookery/internal/domain/frames"
@@ -80,7 +81,7 @@ func TestTokensAreCheckedOffTheLoop(t *testing.T) {
 func TestFloodOfBadTokens(t *testing.T) {
 	c := newChecker(t)
 	for conn := range uint64(limits.TokenChecks) {
-		c.g.Opened(100+conn, frames.JSON, "bad")
+		c.g.Opened(100+conn, netip.Addr{}, frames.JSON, "bad")
 		c.g.Closed(100 + conn)
 	}
 	c.open()

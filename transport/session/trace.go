@@ -19,24 +19,6 @@ func (e *env) traceUnsure(s *session) {
 	}
 }
 
-// TraceClose notes why a connection has ended, unless its session closed it. Call it before Closed.
-func (g *Gateway) TraceClose(conn uint64, code uint16, cause string) {
-	if !g.tracer.Traced().Anyone() {
-		return
-	}
-	if s := g.table.find(conn); s != nil && s.state != closing {
-		g.traceClosed(s.user, s.device, code, cause)
-	}
-}
-
 func (e *env) traceConnected(s *session) {
 	e.tracer.Note(observe.Event{What: observe.Connected, User: s.user, Device: s.device})
-}
-
-// traceClosed notes nothing before a valid token has named the user.
-func (e *env) traceClosed(user string, device uint32, code uint16, cause string) {
-	if code == CloseMalformed {
-		cause = "a malformed frame" // the decoder's reason may quote it
-	}
-	e.tracer.Note(observe.Event{What: observe.Closed, User: user, Device: device, Code: code, Reason: cause})
 }

@@ -25,7 +25,7 @@ func TestTraceOfAConnection(t *testing.T) {
 		}
 		s.attach()
 		end(s)
-		s.g.TraceClose(7, 1006, "lost")
+		s.g.NoteClose(7, 1006, "lost")
 		s.g.Closed(7)
 
 		var got []string

@@ -18,6 +18,14 @@ const (
 	ShowBranchShare  = 16       // a branch gets this fraction of both
 	ShowShardsAtOnce = 8
 
+	ConnectionRowsDefault = 100
+	ConnectionRows        = 10_000 // in a listing; also counts
+	ConnectionCounts      = 1000   // that a node reports at least, so that the sums of all nodes are right
+	ConnectionStep        = 2048   // connections that a loop describes in one round; see BenchmarkListing
+	RecentCloses          = 8192   // of each of three kinds, on each loop
+	CloseReason           = 123    // bytes that are kept, as in a close frame
+	ClientNames           = 4096   // distinct names of clients among the sessions of one loop
+
 	TraceDefault = time.Minute
 	TraceMax     = time.Hour
 	TraceEvery   = 200 * time.Millisecond // a node passes on its events, or shows that it is alive

@@ -15,7 +15,8 @@ type local struct {
 	*observe.Meter
 	tracer      *observe.Tracer
 	stuck       func() error
-	inspections chan struct{} // slots, because they share the store's readers with actors
+	walk        func(ctx context.Context, closed bool, visit func([]observe.Connection)) error
+	inspections chan struct{} // slots, because inspections share the store's readers with actors, and listings the loops
 }
 
 // Measure fails during an endless step. Only steps that end are counted, so the node would look idle.

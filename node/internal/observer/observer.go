@@ -1,4 +1,4 @@
-// Package observer answers an operator's questions about actors for the whole cluster.
+// Package observer answers an operator's questions about actors and connections for the whole cluster.
 //
 // The node that is asked puts the question to every member, by HTTP through the tunnels between
 // nodes, and joins the answers. A node measures or traces only while that request is open. So nothing
@@ -32,6 +32,9 @@ type Config struct {
 	Meter  *observe.Meter
 	Shards Shards
 	View   func() *control.View
+	// Connections passes this node's open connections, or its recent closes, to visit. It may call visit
+	// concurrently, and reuses each batch.
+	Connections func(ctx context.Context, closed bool, visit func([]observe.Connection)) error
 	// Stuck returns an error that names the actor, while a step on this node does not end.
 	Stuck func() error
 	// Call gets a path from another node's Handler.
@@ -48,6 +51,7 @@ type Shards interface {
 // source is this node or another.
 type source interface {
 	Shards
+	Connections(ctx context.Context, q observe.ConnectionQuery) (observe.Connections, error)
 	Measure(ctx context.Context, period time.Duration) (observe.Top, error)
 	// Trace calls emit once the trace has begun, and then every limits.TraceEvery.
 	Trace(ctx context.Context, user string, period time.Duration, emit func([]observe.Event) error) error
@@ -63,7 +67,7 @@ type Observer struct {
 
 // New returns an Observer. It has no goroutines between calls.
 func New(cfg Config) *Observer {
-	o := &Observer{cfg: cfg, local: local{cfg.Shards, cfg.Meter, cfg.Tracer, cfg.Stuck, make(chan struct{}, limits.Observers)}}
+	o := &Observer{cfg: cfg, local: local{cfg.Shards, cfg.Meter, cfg.Tracer, cfg.Stuck, cfg.Connections, make(chan struct{}, limits.Observers)}}
 	o.serving, o.stop = context.WithCancel(context.Background())
 	return o
 }
@@ -94,13 +98,20 @@ func askAll[T any](
 	if view == nil {
 		return nil, nil, errNoCluster
 	}
+	return askMembers(ctx, o, view.Members, period, ask)
+}
+
+// askMembers is askAll for some of the nodes.
+func askMembers[T any](
+	ctx context.Context, o *Observer, members []control.Member, period time.Duration, ask func(context.Context, source) (T, error),
+) (answers []answer[T], failures []observe.Failure, err error) {
 	ctx, cancel := context.WithTimeout(ctx, period+limits.ObserveTimeout)
 	defer cancel()
 	defer context.AfterFunc(o.serving, cancel)()
 
-	all := make([]answer[T], len(view.Members))
+	all := make([]answer[T], len(members))
 	var asking sync.WaitGroup
-	for i, m := range view.Members {
+	for i, m := range members {
 		asking.Go(func() {
 			value, err := ask(ctx, o.sourceOf(m))
 			if errors.Is(err, observe.ErrBusy) {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"io/fs"
 	"net/http"
 	"net/url"
 	"time"
@@ -35,6 +36,13 @@ func (o *Observer) Handler() http.Handler {
 	})
 	handle("GET /actors/quarantined", func(_ http.ResponseWriter, r *http.Request) (any, error) {
 		return o.local.Quarantined(r.Context())
+	})
+	handle("GET /actors/connections", func(_ http.ResponseWriter, r *http.Request) (any, error) {
+		query, err := observe.ParseConnectionQuery(r.URL.RawQuery)
+		if err != nil {
+			return nil, err
+		}
+		return o.local.Connections(r.Context(), query)
 	})
 	handle("GET /actors/trace", func(w http.ResponseWriter, r *http.Request) (any, error) {
 		emit := func(events []observe.Event) error { return write(w, tracePart{Events: events}) }
@@ -122,6 +130,8 @@ func explain(err error) string {
 		return "no answer in time"
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		return "the connection to it has ended"
+	case errors.Is(err, fs.ErrNotExist): // it answered 404
+		return "its version is too old for this request"
 	}
 	return err.Error()
 }

@@ -1,0 +1,169 @@
+package observer
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+	"strconv"
+	"sync"
+
+	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/internal/domain/limits"
+	"github.com/rookery-im/rookery/internal/domain/observe"
+)
+
+// Connections lists or counts the connections of all nodes, or of the one that the query names.
+func (o *Observer) Connections(ctx context.Context, q observe.ConnectionQuery) (observe.Connections, error) {
+	view := o.cfg.View()
+	if view == nil {
+		return observe.Connections{}, errNoCluster
+	}
+	members := slices.DeleteFunc(slices.Clone(view.Members), func(m control.Member) bool { return q.Node != 0 && m.Number != q.Node })
+	if len(members) == 0 {
+		return observe.Connections{}, observe.ErrNoNode
+	}
+
+	ofNode := q
+	if q.By != "" { // a value that is spread over the nodes can be the largest in sum
+		ofNode.Limit = max(q.Limit, limits.ConnectionCounts)
+	}
+	answers, failures, err := askMembers(ctx, o, members, 0, func(ctx context.Context, s source) (observe.Connections, error) {
+		return s.Connections(ctx, ofNode)
+	})
+
+	all := merge(q, answers)
+	all.Unanswered = failures
+	return all, err
+}
+
+func merge(q observe.ConnectionQuery, answers []answer[observe.Connections]) observe.Connections {
+	t, undercount := newTally(q), 0
+	for _, a := range answers {
+		t.total += a.value.Total
+		for _, c := range a.value.Connections {
+			c.Node = a.node
+			t.rows.add(c)
+		}
+		for _, c := range a.value.Counts {
+			t.byText[c.Value] += c.Connections
+		}
+		if q.By == observe.ByNode {
+			t.byText[strconv.Itoa(int(a.node))] = a.value.Total
+		}
+		undercount += a.value.Undercount
+	}
+
+	all, _ := t.result()
+	if len(answers) > 1 {
+		all.Undercount = undercount
+	}
+	return all
+}
+
+func (r remote) Connections(ctx context.Context, q observe.ConnectionQuery) (observe.Connections, error) {
+	return get[observe.Connections](ctx, r, "/actors/connections?"+q.Encode())
+}
+
+// Connections filters, sorts and counts outside the event loops, which only copy their records.
+func (l local) Connections(ctx context.Context, q observe.ConnectionQuery) (observe.Connections, error) {
+	select {
+	case l.inspections <- struct{}{}:
+		defer func() { <-l.inspections }()
+	case <-ctx.Done():
+		return observe.Connections{}, ctx.Err()
+	}
+
+	t := newTally(q)
+	if err := l.walk(ctx, q.Closed, t.add); err != nil {
+		return observe.Connections{}, err
+	}
+	result, largestOmitted := t.result()
+	result.Undercount = largestOmitted
+	return result, nil
+}
+
+// tally collects the answer to a query.
+type tally struct {
+	query observe.ConnectionQuery
+
+	mu        sync.Mutex
+	total     int
+	rows      ranking[observe.Connection]
+	byText    map[string]int
+	byAddress map[[16]byte]int32 // without pointers, because it can have a million entries
+}
+
+func newTally(q observe.ConnectionQuery) *tally {
+	return &tally{
+		query: q, rows: ranking[observe.Connection]{limit: q.Limit, compare: observe.CompareConnections},
+		byText: map[string]int{}, byAddress: map[[16]byte]int32{},
+	}
+}
+
+func (t *tally) add(batch []observe.Connection) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for i := range batch {
+		c := &batch[i]
+		if !t.query.Matches(c) {
+			continue
+		}
+		t.total++
+		switch by := t.query.By; {
+		case by == "":
+			t.rows.add(*c)
+		case by == observe.ByClient:
+			t.byText[c.Client]++
+		case by == observe.ByAddress && c.Address.IsValid():
+			t.byAddress[c.Address.As16()]++
+		case by == observe.ByAddress:
+			t.byText[""]++
+		}
+	}
+}
+
+// result also returns the largest count that the query's limit has cut off.
+func (t *tally) result() (_ observe.Connections, largestOmitted int) {
+	if t.query.By == "" {
+		return observe.Connections{Total: t.total, Connections: t.rows.first()}, 0
+	}
+
+	largest := ranking[observe.Count]{limit: t.query.Limit + 1, compare: observe.CompareCounts}
+	for value, n := range t.byText {
+		largest.add(observe.Count{Value: value, Connections: n})
+	}
+	for address, n := range t.byAddress {
+		largest.add(observe.Count{Value: netip.AddrFrom16(address).Unmap().String(), Connections: int(n)})
+	}
+	counts := largest.first()
+	if len(counts) > t.query.Limit {
+		counts, largestOmitted = counts[:t.query.Limit], counts[t.query.Limit].Connections
+	}
+	return observe.Connections{Total: t.total, Counts: counts}, largestOmitted
+}
+
+// ranking finds the first items in an order, and holds at most twice that many.
+type ranking[T any] struct {
+	limit   int
+	compare func(a, b T) int
+	items   []T
+	full    bool // items begins with limit sorted ones
+}
+
+func (r *ranking[T]) add(item T) {
+	if r.full && r.compare(item, r.items[r.limit-1]) >= 0 {
+		return
+	}
+	if r.items = append(r.items, item); len(r.items) == 2*r.limit {
+		r.items, r.full = r.first(), true
+	}
+}
+
+// first never returns nil, which JSON would leave out.
+func (r *ranking[T]) first() []T {
+	if r.items == nil {
+		return []T{}
+	}
+	slices.SortFunc(r.items, r.compare)
+	return r.items[:min(r.limit, len(r.items))]
+}
