@@ -83,6 +83,28 @@ test("a measurement shows who is busy", async () => {
   });
 });
 
+test("a connection is listed and counted, its close is shown, and its client's name stays text", async () => {
+  const socket = new WebSocket(`${first.url.replace("http", "ws")}/v1/ws`);
+  await once(socket, "open");
+  socket.send(JSON.stringify({ hello: { token: tokens[0], client: "<b>demo</b>/1" } }));
+  await once(socket, "message");
+
+  const connections = card("Connections");
+  const show = () => connections.getByRole("button", { name: "Show" }).click();
+  await connections.getByLabel("Filter by user").fill("alice");
+  await show();
+  await shows(connections, /Open connections: 1.*alice11127\.0\.0\.1<b>demo<\/b>\/1websocket/);
+  await checkAppearance("connections");
+  await connections.getByLabel("List or count").selectOption("client");
+  await show();
+  await shows(connections, /By clientConnections<b>demo<\/b>\/11/);
+
+  socket.send("not a frame");
+  await once(socket, "close");
+  await card("Users").getByRole("button", { name: "Look up" }).click();
+  await shows(card("Users"), /Recent closes: 1.*4100a malformed frame/);
+});
+
 // A release has no way to plant a fault, so the node's answer is replaced.
 test("quarantined actors are listed while there are any, and a cause stays text", async () => {
   const time = new Date().toISOString();

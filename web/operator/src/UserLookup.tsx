@@ -1,5 +1,6 @@
 import { useRef, useState } from "preact/hooks";
 import { get, type Result, type User } from "./api";
+import { RecentCloses } from "./Connections";
 import { formatDate, formatNumber, formatSize, sentence } from "./format";
 import { Card, Table, Tag } from "./parts";
 import { Purge } from "./Purge";
@@ -65,6 +66,7 @@ function Account({ found }: { found: User }) {
           ))}
         </Table>
       )}
+      <RecentCloses user={user.user} />
       <Purge user={user.user} path={pathOf(user.user)} onBanned={() => setUser({ ...user, banned: true, bannedUntil: undefined })} />
     </>
   );

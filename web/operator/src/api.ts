@@ -131,6 +131,28 @@ export interface Quarantine {
   unanswered: Failure[];
 }
 
+export interface Connection {
+  node: number;
+  user?: string;
+  device?: number;
+  address?: string;
+  client?: string;
+  transport: string;
+  ageSeconds: number;
+  unsentBytes: number;
+  closedAt?: string;
+  code?: number;
+  reason?: string;
+}
+
+export interface ConnectionList {
+  total: number;
+  connections?: Connection[];
+  counts?: { value: string; connections: number }[];
+  undercount?: number;
+  unanswered: Failure[];
+}
+
 export type Result<T> = { value: T; error?: undefined } | { value?: undefined; error: string };
 
 /** A node gives up after 5 s, and then says why. */

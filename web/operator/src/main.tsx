@@ -5,6 +5,7 @@ import "../../app/src/styles/base.css";
 import logo from "../../app/src/styles/logo.svg";
 import { Busiest } from "./Busiest";
 import { Charts } from "./Charts";
+import { Connections } from "./Connections";
 import { Differences } from "./Differences";
 import { formatClock } from "./format";
 import { Health } from "./Health";
@@ -40,6 +41,7 @@ function Page() {
             <Nodes members={last.status.members} self={last.node} />
             <ShardMap status={last.status} />
             <Busiest />
+            <Connections />
           </div>
         )}
         <UserLookup />

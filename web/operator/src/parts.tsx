@@ -27,8 +27,8 @@ export function Table({ label, columns, children }: { label: string; columns: st
   );
 }
 
-export function Unanswered({ nodes }: { nodes: Failure[] }) {
-  return <>{nodes.map((f) => <p key={f.node} class="error-text result">Node {f.node} did not answer, so its actors are missing: {f.error}</p>)}</>;
+export function Unanswered({ nodes, missing = "actors" }: { nodes: Failure[]; missing?: string }) {
+  return <>{nodes.map((f) => <p key={f.node} class="error-text result">Node {f.node} did not answer, so its {missing} are missing: {f.error}</p>)}</>;
 }
 
 export type Tone = "good" | "warn" | "bad";
