@@ -7,6 +7,7 @@ import (
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/route"
 	"github.com/rookery-im/rookery/cluster/status"
+	"github.com/rookery-im/rookery/internal/processor"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
@@ -27,6 +28,12 @@ func (n *Node) registerMetrics() {
 		status.NewCollector(source),
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "rookery_cpu_limit_cores", Help: "Cores that the node may use: those of the machine, or its cgroup's quota if that is lower.",
+		}, processor.Limit),
+		prometheus.NewCounterFunc(prometheus.CounterOpts{
+			Name: "rookery_cpu_wait_seconds_total", Help: "Time that the node's threads waited for a core, because of other threads or a quota. Linux only.",
+		}, func() float64 { return processor.Waited().Seconds() }),
 		clockGauge("leapt_seconds", "How far the wall clock has jumped; 0 while it is trusted.", func() float64 { return n.clock.Jump().Seconds() }),
 		clockGauge("expiry_stopped", "1 while expiry is paused because the wall clock is not trusted, or catches up after a gap in time; /readyz gives the reason.", func() float64 {
 			if n.time.WhyPaused() != "" {
