@@ -29,7 +29,11 @@ func (o *options) announce(p Program, s scenario.Scenario) time.Duration {
 		takes += time.Duration(nodes) * nodeStart
 	}
 	takes = time.Duration(o.runs) * (takes + 2*o.probe)
-	fmt.Fprintf(p.Out, "%s, on %s:\n%s.\n", s.Name(), where, what)
+	name := s.Name()
+	if o.part != nil {
+		name, takes = name+", "+o.part.String(), takes+max(0, time.Until(o.startAt))
+	}
+	fmt.Fprintf(p.Out, "%s, on %s:\n%s.\n", name, where, what)
 	fmt.Fprintf(p.Out, "This takes about %s. Ctrl-C ends it early.\n", roughly(takes))
 	return takes
 }

@@ -3,7 +3,6 @@ package bench
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -16,11 +15,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/rookery-im/rookery/bench/hostile"
 	"github.com/rookery-im/rookery/bench/load"
 	"github.com/rookery-im/rookery/bench/load/endpoint"
 	"github.com/rookery-im/rookery/bench/machine"
-	"github.com/rookery-im/rookery/bench/relay"
 	"github.com/rookery-im/rookery/bench/report"
 	"github.com/rookery-im/rookery/bench/scenario"
 	"github.com/rookery-im/rookery/bench/target"
@@ -72,16 +69,10 @@ func Run(ctx context.Context, p Program, args []string) error {
 	switch args[0] {
 	case WorkerCommand:
 		return load.Serve(ctx, p.In, p.Out)
-	case hostile.Command:
-		return hostile.Serve(ctx, p.In, p.Out)
-	case relay.Command:
-		withTLS := len(args) == 4 && args[3] == relay.WithTLS
-		if len(args) != 3 && !withTLS {
-			return &UsageError{errors.New("bench relay: needs an address and a new file; rookery bench floor starts it")}
-		}
-		return relay.Serve(ctx, args[1], args[2], withTLS)
 	case "compare":
 		return compare(p, args[1:])
+	case "merge":
+		return merge(p, args[1:])
 	}
 	s, ok := scenario.Find(args[0])
 	if !ok {
@@ -170,34 +161,15 @@ func (o *options) measure(ctx context.Context, p Program, s scenario.Scenario, t
 		ended = fmt.Errorf("%w%s", ended, hint)
 		verdict = fmt.Errorf("bench %s: %w", s.Name(), ended)
 	}
-	if len(runs) == 0 { // an earlier run's files must not pass for those of this one
-		empty := report.New(s.Name())
-		empty.Incomplete, empty.Valid, empty.Command, empty.Version = ended.Error(), false, p.Command, p.Version
-		empty.Require(o.required)
-		return errors.Join(verdict, o.save(empty), o.deleteMade(ctx, p))
+	if len(runs) == 0 {
+		return errors.Join(verdict, o.saveFailure(p, s.Name(), ended), o.deleteMade(ctx, p))
 	}
 	r := report.Median(runs)
 	if ended != nil {
 		r.Incomplete, r.Valid = ended.Error(), false
 	}
 	r.Require(o.required)
-
-	show := report.Screen
-	if o.verbose {
-		show = report.Table
-	}
-	return errors.Join(o.save(r), o.deleteMade(ctx, p), show(p.Out, r), cmp.Or(verdict, judge(r)))
-}
-
-func (o *options) save(r *report.Result) error {
-	var err error
-	if o.json != "" {
-		err = o.writeJSON(r)
-	}
-	if o.html != "" {
-		err = errors.Join(err, writeHTML(o.html, r))
-	}
-	return err
+	return errors.Join(o.save(r), o.deleteMade(ctx, p), o.show(p.Out, r), cmp.Or(verdict, judge(r)))
 }
 
 // judge returns every reason for which a whole run must not exit with 0.
@@ -247,10 +219,12 @@ func (o *options) deleteMade(ctx context.Context, p Program) error {
 // once makes one run: it starts the node, probes the disk, runs the scenario and probes the disk
 // again. It may return a result together with an error.
 func (o *options) once(ctx context.Context, p Program, s scenario.Scenario) (_ *report.Result, err error) {
+	if err := scenario.CheckStart(o.part); err != nil {
+		return nil, err
+	}
 	ctx, died := context.WithCancelCause(ctx)
 	defer died(nil)
-	own := target.SelfConfig{Binary: p.Binary, Dir: o.dataParent(), TLS: o.tls, Died: died}
-	n, notes, err := o.node(ctx, p, s, own)
+	n, notes, err := o.node(ctx, p, s, target.SelfConfig{Dir: o.dataParent(), TLS: o.tls, Died: died})
 	if err != nil {
 		return nil, scenario.Cause(ctx, err)
 	}
@@ -260,6 +234,9 @@ func (o *options) once(ctx context.Context, p Program, s scenario.Scenario) (_ *
 		}
 		err = errors.Join(err, n.Close())
 	}()
+	if err := o.checkNetwork(ctx, n); err != nil {
+		return nil, err
+	}
 	fs, dir, err := o.fileSystem(n)
 	if err != nil {
 		return nil, err
@@ -271,10 +248,14 @@ func (o *options) once(ctx context.Context, p Program, s scenario.Scenario) (_ *
 
 	m := machine.Describe()
 	replicas, history := n.Storage(ctx)
+	var roundTrip time.Duration
+	if !n.Own() {
+		roundTrip = n.Endpoints[0].RoundTrip(ctx)
+	}
 	r, err := scenario.Env{
 		Node: n, Out: p.progress, Lines: o.lines, Descriptors: int(p.Descriptors), Workers: o.workers,
-		Spawn: p.worker, Payload: o.payload, AckDelay: o.ackDelay, AckEach: o.ackEach, AtOnce: o.attemptsAtOnce(n, s), Seed: o.seed, Machine: m, Side: o.side,
-		StartRelay: func(ctx context.Context) (*target.Node, error) { return target.Relay(ctx, own) },
+		Spawn: p.worker, Payload: o.payload.least, PayloadMax: o.payload.most, Sources: o.sources, Part: o.part, RoundTrip: roundTrip,
+		AckDelay: o.ackDelay, AckEach: o.ackEach, AtOnce: o.attemptsAtOnce(n, s), Seed: o.seed, Machine: m, Side: o.side,
 	}.Run(ctx, s)
 	if r == nil {
 		return nil, err
@@ -289,7 +270,7 @@ func (o *options) once(ctx context.Context, p Program, s scenario.Scenario) (_ *
 	r.Notes = append(notes, r.Notes...)
 	r.Command, r.Version, r.Machine, r.FileSystem, r.TLS = p.Command, p.Version, m, fs, n.TLS()
 	r.Node = report.Node{Version: n.About.Version, Go: n.About.Go, Own: n.Own(), CheckpointEvery: n.About.CheckpointEvery, Lifted: n.Lifted, Set: hideSecrets(n.Set...), Rates: map[string]float64{}}
-	r.Node.Replicas, r.Node.History = replicas, history
+	r.Node.Replicas, r.Node.History, r.Node.Local, r.Load = replicas, history, n.Here, o.load
 	for name, rate := range n.About.Rates {
 		r.Node.Rates[name] = rate.PerSecond
 	}
@@ -306,7 +287,8 @@ const atOnceWithinLimits = 200
 func isPeak(s scenario.Scenario) bool { return s.Name() == "peak" || s.Name() == "quick" }
 
 func (o *options) attemptsAtOnce(n *target.Node, s scenario.Scenario) int {
-	if !o.atOnceGiven && (isPeak(s) || n.Network != "" || !n.Endpoints[0].ManySources()) {
+	fewSources := o.sources != nil || !n.Endpoints[0].ManySources()
+	if !o.atOnceGiven && (isPeak(s) || n.Network != "" || fewSources) {
 		return atOnceWithinLimits
 	}
 	return o.atOnce
@@ -351,9 +333,6 @@ func (o *options) startNode(ctx context.Context, p Program, s scenario.Scenario,
 	if err := o.allowed(cfg.Dir); err != nil {
 		return nil, err
 	}
-	if scenario.SettingsOf(s).Relay {
-		return target.Relay(ctx, cfg)
-	}
 	cfg.Binary, cfg.CheckpointEvery, cfg.Extra = cmp.Or(o.binary, p.Binary), o.checkpoints, o.serveFlags
 	cfg.Nodes, cfg.Limited = o.nodes, scenario.NeedsLimits(s)
 	cfg.Simulated = scenario.SettingsOf(s).Simulated
@@ -383,28 +362,4 @@ func (p Program) worker() *exec.Cmd {
 	cmd := exec.Command(p.Binary, "bench", WorkerCommand)
 	cmd.Stderr = p.Err
 	return cmd
-}
-
-func (o *options) writeJSON(r *report.Result) error {
-	data, err := json.MarshalIndent(r, "", "  ")
-	if err != nil {
-		return fmt.Errorf("bench: %w", err)
-	}
-	if data = append(data, '\n'); o.jsonOut != nil {
-		_, err = o.jsonOut.Write(data)
-	} else {
-		err = os.WriteFile(o.json, data, 0o644)
-	}
-	if err != nil {
-		return fmt.Errorf("bench: %w", err)
-	}
-	return nil
-}
-
-func writeHTML(path string, r *report.Result) error {
-	f, err := os.Create(path)
-	if err != nil {
-		return fmt.Errorf("bench: %w", err)
-	}
-	return errors.Join(report.HTML(f, r), f.Close())
 }

@@ -17,7 +17,7 @@ import (
 )
 
 // besideScenarios have the flag --beside. Their phases are known in advance, and all wait for the other side.
-var besideScenarios = []string{"cold", "devices", "groups", "mixed", "pairs", "peak", "phones", "quick"}
+var besideScenarios = []string{"groups", "pairs", "peak", "phones", "quick"}
 
 // checkBeside finds a wrong --beside before the other side has been set up.
 func checkBeside(binary string) error {

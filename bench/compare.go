@@ -1,32 +1,40 @@
 package bench
 
 import (
-	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
+	"strings"
 
 	"github.com/rookery-im/rookery/bench/report"
 	"github.com/rookery-im/rookery/internal/flaghelp"
 	"github.com/rookery-im/rookery/internal/plaintext"
 )
 
-// compare sets two results side by side. With a requirement, both must also be sound.
+// parseFiles returns the files of a command, whose flags may follow them.
+func parseFiles(p Program, fs *flag.FlagSet, usage string, args []string) (paths []string, err error) {
+	for ; len(args) > 0; args = fs.Args()[min(1, fs.NArg()):] {
+		err := parseFlags(fs, args)
+		if errors.Is(err, flag.ErrHelp) {
+			fmt.Fprintln(p.Err, "Usage:", fs.Name(), usage)
+			flaghelp.Print(p.Err, fs)
+		}
+		if err != nil {
+			return nil, err
+		}
+		paths = append(paths, fs.Args()[:min(1, fs.NArg())]...)
+	}
+	return paths, nil
+}
+
+// compare sets two results side by side. With a requirement, both must also be sound, and of the same load.
 func compare(p Program, args []string) error {
 	var required []report.Requirement
 	fs := flag.NewFlagSet("rookery bench compare", flag.ContinueOnError)
 	requireFlag(fs, &required, "exit with 1 unless a figure, new over old, meets this `bound`, such as 'deliverMs.p99<1.2'; repeatable")
-	var paths []string
-	for ; len(args) > 0; args = fs.Args()[min(1, fs.NArg()):] { // flags may follow the files
-		err := parseFlags(fs, args)
-		if errors.Is(err, flag.ErrHelp) {
-			fmt.Fprintln(p.Err, "Usage: rookery bench compare BEFORE.json AFTER.json")
-			flaghelp.Print(p.Err, fs)
-		}
-		if err != nil {
-			return err
-		}
-		paths = append(paths, fs.Args()[:min(1, fs.NArg())]...)
+	paths, err := parseFiles(p, fs, "BEFORE.json AFTER.json", args)
+	if err != nil {
+		return err
 	}
 	if len(paths) != 2 {
 		return &UsageError{errors.New("bench compare: two files are needed: BEFORE.json AFTER.json")}
@@ -38,12 +46,18 @@ func compare(p Program, args []string) error {
 		if err := readResult(path, &both[i]); err != nil {
 			return fmt.Errorf("bench compare: %w", err)
 		}
+		if both[i].Load == nil {
+			both[i].Load = loadOfCommand(&both[i])
+		}
 		if err := soundness(&both[i]); err != nil && len(required) > 0 {
 			errs = append(errs, fmt.Errorf("%s: %w", path, err))
 		}
 	}
 	if err := report.Compare(p.Out, &both[0], &both[1]); err != nil {
 		return err
+	}
+	if differences := report.LoadDifferences(&both[0], &both[1]); differences != nil && len(required) > 0 {
+		return errors.Join(append(errs, fmt.Errorf("no requirement holds across different loads: in %s, %s", paths[1], strings.Join(differences, "; ")))...)
 	}
 	for _, q := range required {
 		errs = append(errs, missed(q.CheckRatio(&both[0], &both[1])))
@@ -59,10 +73,11 @@ func readResult(path string, into *report.Result) error {
 	if err != nil {
 		return err
 	}
-	if err := json.Unmarshal(data, into); err != nil {
+	r, err := report.Parse(data)
+	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}
-	if into.Scenario == "" {
+	if *into = *r; into.Scenario == "" {
 		return fmt.Errorf("%s names no scenario; give a file that rookery bench --json has written", path)
 	}
 	return nil

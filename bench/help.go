@@ -19,6 +19,7 @@ Usage:
   rookery bench quick                a first result, in about a minute
   rookery bench SCENARIO [flags]     rookery bench SCENARIO --help lists them
   rookery bench compare A.json B.json [--require 'deliverMs.p99<1.2']
+  rookery bench merge A.json B.json ...   one result from the parts of a run (--part)
 
 With --self it starts its own node as a child process. To measure running
 nodes, give their client address and the admin address of each:

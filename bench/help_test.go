@@ -14,7 +14,7 @@ import (
 
 // A newcomer sees a short list, and --help all has the rest.
 func TestShortHelp(t *testing.T) {
-	for command, hidden := range map[string]string{"--help": "  hostile ", "peak --help": "  --ack-delay", "quick --help": "  --admin"} {
+	for command, hidden := range map[string]string{"--help": "  million ", "peak --help": "  --ack-delay", "quick --help": "  --admin"} {
 		var short, all strings.Builder
 		_ = Run(t.Context(), Program{Out: &short, Err: &short}, strings.Fields(command))
 		_ = Run(t.Context(), Program{Out: &all, Err: &all}, strings.Fields(command+" all"))

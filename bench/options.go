@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -23,7 +24,7 @@ import (
 )
 
 // tlsScenarios have the flag --tls.
-var tlsScenarios = []string{"browsers", "floor", "idle", "pairs", "peak", "phones", "quick", "storm"}
+var tlsScenarios = []string{"browsers", "idle", "pairs", "peak", "phones", "quick", "storm"}
 
 // The flags of a node that the bench starts, and of one that is running.
 var (
@@ -54,7 +55,10 @@ type options struct {
 	json, html  string
 	runs        int
 	workers     int
-	payload     int
+	payload     payloads
+	part        *report.Part // or nil
+	startAt     time.Time
+	sources     []netip.Addr
 	ackDelay    time.Duration
 	ackEach     bool
 	atOnce      int
@@ -70,6 +74,9 @@ type options struct {
 	adminGiven  bool
 	parsed      *flag.FlagSet
 
+	scenarioFlags []string          // the names of those that not all scenarios share
+	load          map[string]string // see report.Result
+
 	// What the runs leave for --delete-users.
 	given *target.Node
 	made  *target.Made
@@ -79,6 +86,11 @@ type options struct {
 func (o *options) flags(s scenario.Scenario) *flag.FlagSet {
 	fs := flag.NewFlagSet("rookery bench "+s.Name(), flag.ContinueOnError)
 	s.Flags(fs)
+	fs.VisitAll(func(f *flag.Flag) { o.scenarioFlags = append(o.scenarioFlags, f.Name) })
+	if _, divisible := s.(scenario.Divisible); divisible && !startsOwnNode(s) {
+		o.partFlags(fs)
+	}
+	o.outputFlags(fs)
 	settings := scenario.SettingsOf(s)
 	fs.BoolVar(&o.self, "self", false, "start a node for the run, as a child process with an empty data directory")
 	if slices.Contains(tlsScenarios, s.Name()) {
@@ -106,20 +118,35 @@ func (o *options) flags(s scenario.Scenario) *flag.FlagSet {
 		o.serveFlags = append(o.serveFlags, s)
 		return nil
 	})
-	fs.StringVar(&o.json, "json", "", "write the result to this `file`, or with - to standard output")
-	fs.StringVar(&o.html, "html", "", "write a page with charts to this `file`")
 	fs.IntVar(&o.runs, "runs", 1, "number of runs; with several, figures are medians with their spread")
 	fs.IntVar(&o.workers, "workers", 0, "processes that generate load (0: as few as descriptors allow)")
-	fs.IntVar(&o.payload, "payload", 100, "bytes of a message's payload")
+	o.payload = payloads{100, 100}
+	fs.Var(&o.payload, "payload", "`bytes` of a message's payload, or a range such as 50-4000, over which the sizes spread evenly")
 	fs.DurationVar(&o.ackDelay, "ack-delay", 50*time.Millisecond, "how long a device delays an ack to batch it (20 times as long for receipts), as the Go SDK does")
 	fs.BoolVar(&o.ackEach, "ack-each", false, "ack every message by itself, at once")
-	fs.IntVar(&o.atOnce, "at-once", 2000, "concurrent connection attempts; only 200 by default in peak, with simulated sockets, and if --addr is not IPv4 loopback")
+	fs.IntVar(&o.atOnce, "at-once", 2000, "concurrent connection attempts; only 200 by default in peak, with simulated sockets or --source-addresses, and if --addr is not IPv4 loopback")
 	fs.Uint64Var(&o.seed, "seed", 1, "random seed for the order in which users send")
 	fs.StringVar(&o.profile, "client-profile", "", "write a CPU profile of this process, which generates the load unless there are several workers, to this file")
 	fs.DurationVar(&o.probe, "disk-probe", 2*time.Second, "how long the disk is probed before and after")
+	return fs
+}
+
+func (o *options) outputFlags(fs *flag.FlagSet) {
+	fs.StringVar(&o.json, "json", "", "write the result to this `file`, or with - to standard output")
+	fs.StringVar(&o.html, "html", "", "write a page with charts to this `file`")
 	requireFlag(fs, &o.required, "exit with 1 unless a figure of the JSON meets this `bound`, such as 'deliverMs.p99<100'; repeatable")
 	fs.BoolVar(&o.verbose, "verbose", false, "print a line for each second, and the full tables")
-	return fs
+}
+
+func (o *options) checkOutputs() error {
+	errs := []error{checkOutput("json", o.json), checkOutput("html", o.html)}
+	if o.html == standardOutput {
+		errs = append(errs, errors.New("html: only --json can go to standard output; write --html FILE"))
+	}
+	if o.json != "" && filepath.Clean(o.json) == filepath.Clean(o.html) {
+		errs = append(errs, errors.New("html: --json names the same file"))
+	}
+	return errors.Join(errs...)
 }
 
 func requireFlag(fs *flag.FlagSet, into *[]report.Requirement, usage string) {
@@ -132,7 +159,7 @@ func requireFlag(fs *flag.FlagSet, into *[]report.Requirement, usage string) {
 
 func startsOwnNode(s scenario.Scenario) bool {
 	settings := scenario.SettingsOf(s)
-	return settings.OwnNode || settings.OwnCluster || settings.Relay
+	return settings.OwnNode || settings.OwnCluster
 }
 
 func parse(p Program, s scenario.Scenario, args []string) (*options, error) {
@@ -156,12 +183,9 @@ func parse(p Program, s scenario.Scenario, args []string) (*options, error) {
 	o.self = o.self || startsOwnNode(s)
 	check(fs.NArg() == 0, "unexpected argument %q: write a flag as --name VALUE, and a switch as --name or --name=false", hideSecrets(fs.Arg(0))[0])
 	check(o.runs >= 1 && o.runs <= 99, "runs: %d must be between 1 and 99", o.runs)
-	check(o.payload >= 16 && o.payload <= 64<<10, "payload: %d must be between 16 and 65536", o.payload)
 	check(o.ackDelay >= 0 && o.ackDelay <= time.Second, "ack-delay: %v must be between 0 and 1s", o.ackDelay)
 	check(o.atOnce >= 1, "at-once: %d must be greater than 0", o.atOnce)
-	errs = append(errs, checkOutput("json", o.json), checkOutput("html", o.html))
-	check(o.html != standardOutput, "html: only --json can go to standard output; write --html FILE")
-	check(o.json == "" || o.html == "" || filepath.Clean(o.json) != filepath.Clean(o.html), "html: --json names the same file")
+	errs = append(errs, o.payload.check(), o.checkOutputs())
 	check(len(splitList(o.admin)) > 0, "admin: names no address")
 	check(len(splitList(o.address)) > 0, "addr: names no address")
 	checkpoints := settings.CheckpointEvery
@@ -184,8 +208,6 @@ func parse(p Program, s scenario.Scenario, args []string) (*options, error) {
 		o.atOnceGiven = o.atOnceGiven || f.Name == "at-once"
 		own, given := slices.Contains(ownNodeFlags, f.Name), slices.Contains(givenNodeFlags, f.Name)
 		switch {
-		case settings.Relay && (own || given):
-			check(f.Name == "dir" || f.Name == "tls", "%s: %s starts its own relay, and measures no node", f.Name, s.Name())
 		case own:
 			check(o.self, "%s: requires --self", f.Name)
 		case given && startsOwnNode(s):
@@ -202,15 +224,27 @@ func parse(p Program, s scenario.Scenario, args []string) (*options, error) {
 	if err := errors.Join(errs...); err != nil {
 		return nil, &UsageError{err}
 	}
+	o.load = o.describeLoad(fs)
+	if err := o.divide(s); err != nil {
+		return nil, &UsageError{err}
+	}
 	return o, nil
 }
 
 var trailingURL = regexp.MustCompile(`(?s)\w+://.*`)
 
-// hideSecrets returns arguments as a report may show them.
+// addressFlag begins the list of --addr or --admin.
+var addressFlag = regexp.MustCompile(`^--?(addr|admin)(=|$)`)
+
+// hideSecrets returns arguments as a report may show them. A list of addresses has a secret only in a
+// user's password or a query, and otherwise stays as it is, so that the command can be run again.
 func hideSecrets(args ...string) (shown []string) {
-	for _, arg := range args {
-		shown = append(shown, trailingURL.ReplaceAllStringFunc(arg, redact.URL))
+	for i, arg := range args {
+		isAddresses := addressFlag.MatchString(arg) || i > 0 && addressFlag.MatchString(args[i-1]) && !strings.Contains(args[i-1], "=")
+		if !isAddresses || strings.ContainsAny(arg, "@?#") {
+			arg = trailingURL.ReplaceAllStringFunc(arg, redact.URL)
+		}
+		shown = append(shown, arg)
 	}
 	return shown
 }

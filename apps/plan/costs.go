@@ -32,7 +32,7 @@ const (
 	processSessionBytes, kernelSessionBytes = 2047, 2871
 	// What a waiting message takes on one replica, from `rookery bench waiting`. Its bytes in the log stand for its row.
 	waitingRowBytes, waitingMemoryBytes = 244, 48
-	// The targets of `rookery bench history`: bytes besides the payload, and the factor on CPU.
+	// The design targets of the setting history: bytes besides the payload, and the factor on CPU.
 	historyRowBytes, historyCPU = 200, 1.3
 	// What a user with 12 contacts and two groups takes in one replica's row cache, and the default of row-cache.
 	// `rookery bench peak` reports the sum over its users with chats as rowCacheBytes.
@@ -77,6 +77,7 @@ type benchResult struct {
 		Replicas int
 		History  bool
 	}
+	Part                     *struct{}
 	Incomplete               string
 	Command, Invalid, Missed []string
 	Tally                    map[string]float64
@@ -117,6 +118,8 @@ func readResult(path string) (r benchResult, err error) {
 	r.Node.Replicas = cmp.Or(r.Node.Replicas, min(r.Nodes, replicas)) // up to release 0.6, a result did not say
 
 	switch {
+	case r.Part != nil:
+		return r, errors.New(path + " is only a part of a run: give the result of `rookery bench merge`")
 	case r.cost() > 0:
 		return r, nil
 	case r.Incomplete != "":

@@ -55,17 +55,12 @@ func Attacks() []Attack {
 
 		{"registrations", "auth.AccountsPerSecond, and auth.PasswordWorkers", calls(32, registrations)},
 		{"logins", "auth.AccountsPerSecond, and auth.PasswordWorkers", calls(32, logins)},
-		{"device-churn", "auth.AccountsPerSecond, and limits.Devices", calls(Churners, deviceChurn)},
+		{"device-churn", "auth.AccountsPerSecond, and limits.Devices", calls(churners, deviceChurn)},
 		{"refreshes", "the rate of requests of a device", calls(16, refreshes)},
 		{"profiles", "the rate of requests of a device", calls(16, profiles)},
 		{"blocks", "limits.Blocks, and the rate of requests of a device", calls(16, blocks)},
 		{"giant-bodies", "limits.Body", calls(16, giants)},
 	}
-}
-
-// Hashes reports whether an attack makes the node hash passwords.
-func Hashes(name string) bool {
-	return name == "registrations" || name == "logins" || name == "device-churn"
 }
 
 // run runs an attack until the context ends.

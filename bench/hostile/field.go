@@ -28,8 +28,6 @@ type Field struct {
 	Attackers []User
 	// Victim is a user whose name the attackers know.
 	Victim string
-	// Invitations are for the Churners, if the node asks for them.
-	Invitations [Churners]string
 	// Subnet is the second byte of the source addresses, 127.Subnet.x.y.
 	Subnet byte
 	// Conns is how many connections an attack that only holds them holds.
@@ -156,7 +154,7 @@ func (f *Field) raw(ctx context.Context, i int, s *Score, use func(c net.Conn) e
 		return err
 	}
 	stop := context.AfterFunc(ctx, func() {
-		// Reset, or the node would still be reading during the control run.
+		// Reset, or the node would still be reading during the next attack.
 		_ = errors.Join(socket(c).SetLinger(0), socket(c).Close())
 	})
 	defer stop()

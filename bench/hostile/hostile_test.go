@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -67,7 +68,7 @@ func TestDescriptorsStayBounded(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			var attacking sync.WaitGroup
 			defer func() { cancel(); attacking.Wait() }()
-			a, _ := Find(name)
+			a := Attacks()[slices.IndexFunc(Attacks(), func(a Attack) bool { return a.Name == name })]
 			before, most, score := s.descriptors(), 0, &Score{}
 			attacking.Go(func() { _ = a.Run(ctx, &Field{Address: s.address, Subnet: 66, Conns: 4 * allowed}, score) })
 			waittest.For(s.t, "the node has evicted as many connections as it allows", func() error {

@@ -96,11 +96,11 @@ func calls(n int, do func(ctx context.Context, c *caller, i, round int)) func(co
 
 // registrations registers new users as fast as the node allows.
 func registrations(ctx context.Context, c *caller, _, _ int) {
-	c.register(ctx, "flood-"+unknownUser(), "")
+	c.register(ctx, "flood-"+unknownUser())
 }
 
-func (c *caller) register(ctx context.Context, user, invitation string) (status int) {
-	status, _ = c.ask(ctx, "POST", "/v1/users", "", map[string]any{"user": user, "name": "x", "password": "correct horse", "invite": invitation})
+func (c *caller) register(ctx context.Context, user string) (status int) {
+	status, _ = c.ask(ctx, "POST", "/v1/users", "", map[string]any{"user": user, "name": "x", "password": "correct horse"})
 	return status
 }
 
@@ -113,14 +113,14 @@ func logins(ctx context.Context, c *caller, i, round int) {
 	c.ask(ctx, "POST", "/v1/devices", "", map[string]any{"user": user, "password": fmt.Sprintf("guess %d %d", i, round), "deviceName": "x"})
 }
 
-// Churners is how many accounts deviceChurn registers.
-const Churners = 8
+// churners is how many accounts deviceChurn registers.
+const churners = 8
 
 // deviceChurn links devices to an account of its own, and has each unlink itself.
 func deviceChurn(ctx context.Context, c *caller, i, round int) {
 	user := fmt.Sprintf("churn-%d-%d", c.f.Subnet, i)
 	if round == 0 {
-		c.register(ctx, user, c.f.Invitations[i])
+		c.register(ctx, user)
 	}
 	_, linked := c.ask(ctx, "POST", "/v1/devices", "", map[string]any{"user": user, "password": "correct horse", "deviceName": "x"})
 	if token, ok := linked["token"].(string); ok {

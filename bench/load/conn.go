@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"net/netip"
 
 	"github.com/rookery-im/rookery/bench/load/endpoint"
 	"github.com/rookery-im/rookery/bench/load/wire"
@@ -22,9 +23,9 @@ var clientName = "rookery-bench/" + version.Number()
 
 // Bounds of connections.
 const (
-	// perSource bounds the connections from one source address, well below a node's limit on
+	// PerSource bounds the connections from one source address, well below a node's limit on
 	// unauthenticated connections from one address.
-	perSource = 200
+	PerSource = 200
 	// framesPerMessage stays below what a node reads in one WebSocket message.
 	framesPerMessage = 256
 	bytesPerMessage  = 256 << 10
@@ -133,13 +134,19 @@ func (e *Engine) attach(i int) (poll.ID, error) {
 	return e.loop.Attach(fd)
 }
 
-// source is the address that a connection to loopback comes from.
-func (e *Engine) source(i int) ([4]byte, error) {
-	if e.setup.isSimulated(&e.conns[i]) {
-		return simsock.Reserve()
+// source returns the address that a connection comes from, or the zero Addr to leave that to the kernel.
+func (e *Engine) source(i int) (netip.Addr, error) {
+	switch s := &e.setup; {
+	case s.isSimulated(&e.conns[i]):
+		ip, err := simsock.Reserve()
+		return netip.AddrFrom4(ip), err
+	case len(s.Sources) > 0: // the targets alternate with each device, so that each source connects to all of them
+		return s.Sources[i/len(s.Targets)%len(s.Sources)], nil
+	case s.Targets[e.conns[i].target].ManySources():
+		k := i / PerSource
+		return netip.AddrFrom4([4]byte{127, s.Subnet, byte(k / 250), byte(k%250 + 1)}), nil
 	}
-	k := i / perSource
-	return [4]byte{127, e.setup.Subnet, byte(k / 250), byte(k%250 + 1)}, nil
+	return netip.Addr{}, nil
 }
 
 func handshakeKey(rng *rand.Rand) string {

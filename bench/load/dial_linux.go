@@ -1,6 +1,7 @@
 package load
 
 import (
+	"net/netip"
 	"os"
 	"syscall"
 	"time"
@@ -12,14 +13,28 @@ import (
 // end is known, so that many connections share one (IP_BIND_ADDRESS_NO_PORT).
 const bindNoPort = 24
 
-// dial starts a connection without waiting for it. Writes are accepted once it is established. The
-// source is used only if the target allows many.
-func dial(target *endpoint.Endpoint, source [4]byte) (int, error) {
-	ip, port := target.IP.Addr(), int(target.IP.Port())
-	family, to := syscall.AF_INET6, syscall.Sockaddr(&syscall.SockaddrInet6{Port: port, Addr: ip.As16()})
+func socketAddress(ip netip.Addr, port uint16) (family int, address syscall.Sockaddr) {
 	if ip.Is4() {
-		family, to = syscall.AF_INET, &syscall.SockaddrInet4{Port: port, Addr: ip.As4()}
+		return syscall.AF_INET, &syscall.SockaddrInet4{Port: int(port), Addr: ip.As4()}
 	}
+	return syscall.AF_INET6, &syscall.SockaddrInet6{Port: int(port), Addr: ip.As16()}
+}
+
+// bindSource gives a socket its source address, unless that is the zero Addr.
+func bindSource(fd int, source netip.Addr) error {
+	if !source.IsValid() {
+		return nil
+	}
+	if err := syscall.SetsockoptInt(fd, syscall.IPPROTO_IP, bindNoPort, 1); err != nil {
+		return err
+	}
+	_, from := socketAddress(source, 0)
+	return syscall.Bind(fd, from)
+}
+
+// dial starts a connection without waiting for it. Writes are accepted once it is established.
+func dial(target *endpoint.Endpoint, source netip.Addr) (int, error) {
+	family, to := socketAddress(target.IP.Addr(), target.IP.Port())
 	fd, err := syscall.Socket(family, syscall.SOCK_STREAM|syscall.SOCK_NONBLOCK|syscall.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return -1, os.NewSyscallError("socket", err)
@@ -31,13 +46,8 @@ func dial(target *endpoint.Endpoint, source [4]byte) (int, error) {
 	if err := syscall.SetsockoptInt(fd, syscall.IPPROTO_TCP, syscall.TCP_NODELAY, 1); err != nil {
 		return fail("setsockopt", err)
 	}
-	if target.ManySources() {
-		if err := syscall.SetsockoptInt(fd, syscall.IPPROTO_IP, bindNoPort, 1); err != nil {
-			return fail("setsockopt", err)
-		}
-		if err := syscall.Bind(fd, &syscall.SockaddrInet4{Addr: source}); err != nil {
-			return fail("bind", err)
-		}
+	if err := bindSource(fd, source); err != nil {
+		return fail("bind", err)
 	}
 	err = syscall.Connect(fd, to)
 	if err != nil && err != syscall.EINPROGRESS {

@@ -16,7 +16,6 @@ type flow struct {
 	// Immutable after Setup.
 	conn     int32
 	user, to int32
-	reverse  int32 // the flow that comes back, or -1
 	members  int32 // of a group, without the sender; see Flow
 	listed   []int // see Flow
 	waits    bool  // for a recipient in Setup.Offline
@@ -27,8 +26,7 @@ type flow struct {
 	made     int    // by this drive
 	stalled  bool   // after an error that can be retried: nothing is sent until retryAt
 	retryAt  int64
-	tries    uint8  // such errors in a row
-	readTo   uint64 // order of the reverse flow that was sent to be read
+	tries    uint8 // such errors in a row
 }
 
 // receiver returns the ledger's index of a device that the flow is addressed to, or -1.
@@ -56,12 +54,6 @@ func (e *Engine) begin(d Drive) error {
 	}
 	if d.To == 0 || d.To > len(e.flows) {
 		d.To = len(e.flows)
-	}
-	if d.Mix.sum() == 0 {
-		d.Mix.Send = 1
-	}
-	if d.Backlog == 0 {
-		d.Backlog = e.inFlight
 	}
 	e.halt()
 	e.choices = nil
@@ -132,64 +124,15 @@ func (e *Engine) pick(turn int) int {
 	return parts[0].From + e.picks.IntN(parts[0].To-parts[0].From)
 }
 
-// act runs one scheduled action of a flow.
+// act makes one scheduled send of a flow.
 func (e *Engine) act(f int, intended, now int64) {
-	m := e.drive.Mix
-	if m.Send < m.sum() {
-		x := e.picks.Float64() * m.sum()
-		if x -= m.Send; x >= 0 {
-			e.other(f, x)
-			return
-		}
-	}
 	fl := &e.flows[f]
 	if e.drive.Limit > 0 && fl.made >= e.drive.Limit {
-		return
-	}
-	if e.drive.Shed && e.book.Unanswered(f) >= e.drive.Backlog {
-		e.counts.shed++
 		return
 	}
 	fl.made++
 	e.book.Send(f, intended)
 	e.pump(f, now)
-}
-
-// other runs an action other than a send; x selects which.
-func (e *Engine) other(f int, x float64) {
-	m := e.drive.Mix
-	fl := &e.flows[f]
-	i := int(fl.conn)
-	c := &e.conns[i]
-	if c.state != live {
-		return
-	}
-	e.counts.actions++
-	peer := e.users[fl.to].name
-	if x -= m.Read; x < 0 {
-		if fl.reverse < 0 {
-			return
-		}
-		if order := e.book.Delivered(int(fl.reverse), int(c.slot)); order > fl.readTo {
-			fl.readTo = order
-			e.book.Shown(int(fl.reverse), order)
-			e.frames(i, 1)
-			c.out = wire.AppendRead(c.out, peer, order)
-		}
-		return
-	}
-	if x -= m.Typing; x < 0 {
-		e.frames(i, 1)
-		c.out = wire.AppendTyping(c.out, peer)
-		return
-	}
-	if x -= m.Watch; x < 0 {
-		e.frames(i, 1)
-		c.out = wire.AppendWatch(c.out, peer)
-		return
-	}
-	e.drop(i)
-	e.queue = append(e.queue, int32(i))
 }
 
 // pump writes what a flow may send now: first the messages not yet written on this connection,

@@ -91,7 +91,7 @@ type Engine struct {
 	drive    *Drive
 	driven   int64 // when the drive began
 	schedule *pace.Schedule
-	picks    *rand.Rand // of flows and actions only, so that a seed gives the same ones however the server answers
+	picks    *rand.Rand // of flows only, so that a seed gives the same ones however the server answers
 	choices  []int      // the flows of Drive.ToOffline
 	stalled  []int32    // flows that wait to resume after an error
 	resumeAt int64      // when upkeep next looks at them
@@ -124,7 +124,7 @@ type ping struct {
 	probe int   // its conn
 }
 
-type counts struct{ shed, errors, acks, actions, frames, woke, visits, heartbeats, presences, sentAway, renewals uint64 }
+type counts struct{ errors, acks, frames, woke, visits, heartbeats, presences, sentAway, renewals uint64 }
 
 type user struct {
 	name  string
@@ -381,7 +381,7 @@ func (e *Engine) prepare(s Setup) (err error) {
 	e.setup, e.reading = s, map[int][]int{}
 	e.owed = newOwed(s.AckDelay)
 	e.rng = rand.New(rand.NewPCG(s.Seed, uint64(s.Subnet)))
-	e.filler = make([]byte, s.Payload)
+	e.filler = make([]byte, max(s.Payload, s.PayloadMax))
 	for i := range e.filler {
 		e.filler[i] = byte(e.rng.Uint32())
 	}
@@ -414,7 +414,6 @@ func (e *Engine) prepare(s Setup) (err error) {
 }
 
 func (e *Engine) prepareFlows() error {
-	back := map[[2]int]int{}
 	for i, f := range e.setup.Flows {
 		if f.User >= len(e.users) || f.To >= len(e.users) || f.Listed == nil && f.User+f.Members >= len(e.users) || f.User == f.To || f.Device >= e.users[f.User].n {
 			return fmt.Errorf("load: flow %d names an unknown user or device", i)
@@ -436,16 +435,12 @@ func (e *Engine) prepareFlows() error {
 		}
 		c := from.first + f.Device
 		e.flows = append(e.flows, flow{
-			conn: int32(c), user: int32(f.User), to: int32(f.To), reverse: -1, members: int32(f.Members),
+			conn: int32(c), user: int32(f.User), to: int32(f.To), members: int32(f.Members),
 			listed: f.Listed, waits: e.offline(f.To) || slices.ContainsFunc(f.Listed, e.offline),
 		})
 		for slot := range from.n {
 			e.conns[from.first+slot].flows = append(e.conns[from.first+slot].flows, int32(i))
 		}
-		if r, ok := back[[2]int{f.To, f.User}]; ok {
-			e.flows[i].reverse, e.flows[r].reverse = int32(r), int32(i)
-		}
-		back[[2]int{f.User, f.To}] = i
 	}
 	return nil
 }
@@ -459,7 +454,14 @@ func (e *Engine) offline(user int) bool {
 func (e *Engine) payload(f int, number uint64) []byte {
 	binary.BigEndian.PutUint64(e.filler, uint64(e.setup.FirstFlow)+uint64(f))
 	binary.BigEndian.PutUint64(e.filler[8:], number)
-	return e.filler
+	return e.filler[:e.payloadSize(f, number)]
+}
+
+// payloadSize depends only on the message, so that a resend has the same size and a receiver can check it.
+func (e *Engine) payloadSize(f int, number uint64) int {
+	var sizes rand.PCG
+	sizes.Seed(number, uint64(f))
+	return e.setup.Payload + int(sizes.Uint64()%uint64(len(e.filler)-e.setup.Payload+1))
 }
 
 func (e *Engine) problem(format string, args ...any) {
@@ -474,7 +476,7 @@ func (e *Engine) status() Status {
 	return Status{
 		Now: e.now(), Wanted: e.wanted, Live: e.live, Dials: e.dials, Lost: e.lost, Retries: e.retries,
 		FirstDial: e.firstDial, LastDrained: e.lastDrain, Driven: e.driven, LastAnswered: e.answered, LastDelivered: e.arrived, Open: e.book.Open(), LastEvent: e.event, Tally: e.book.Tally(),
-		Shed: e.counts.shed, Errors: e.counts.errors, Acks: e.counts.acks, Actions: e.counts.actions, Frames: e.counts.frames, Woke: e.counts.woke,
+		Errors: e.counts.errors, Acks: e.counts.acks, Frames: e.counts.frames, Woke: e.counts.woke,
 		Idle: time.Duration(e.idle), Run: time.Since(e.start), CPU: processCPU(), Heap: heap[0].Value.Uint64(),
 		SendsPerSecond: e.sendRate, Problems: append([]string(nil), e.problems...),
 		Losses: append([]string(nil), e.losses...), Failure: e.failure, Fatal: e.fatal,

@@ -340,3 +340,18 @@ func TestLateHelloIsRetried(t *testing.T) {
 		t.Errorf("the token's state is %d, after %d retries", e.conns[0].tokenState, e.retries)
 	}
 }
+
+// A range of payloads must be covered to both ends, and a receiver must notice a message of another size.
+func TestPayloadsCoverTheirRange(t *testing.T) {
+	e := &Engine{setup: Setup{Payload: 16}, filler: make([]byte, 19)}
+	sizes := map[int]int{}
+	for number := range uint64(400) {
+		payload := e.payload(3, number)
+		if sizes[len(payload)]++; !e.intact(3, number, payload) || e.intact(3, number, payload[:len(payload)-1]) {
+			t.Fatalf("message %d of %d bytes", number, len(payload))
+		}
+	}
+	if len(sizes) != 4 || sizes[16] < 70 || sizes[19] < 70 {
+		t.Errorf("got %v", sizes)
+	}
+}

@@ -74,7 +74,6 @@ func Sum(replies []Reply) Status {
 		t.Open += s.Open
 		t.LastEvent = max(t.LastEvent, s.LastEvent)
 		t.Tally = t.Tally.Plus(s.Tally)
-		t.Shed += s.Shed
 		t.Errors += s.Errors
 		t.Woke += s.Woke
 		t.Visits += s.Visits
@@ -84,7 +83,6 @@ func Sum(replies []Reply) Status {
 		t.Renewals += s.Renewals
 		t.Failure, t.Fatal = cmp.Or(t.Failure, s.Failure), cmp.Or(t.Fatal, s.Fatal)
 		t.Acks += s.Acks
-		t.Actions += s.Actions
 		t.Frames += s.Frames
 		t.Idle += s.Idle
 		t.Run += s.Run

@@ -2,6 +2,7 @@ package load
 
 import (
 	"errors"
+	"net/netip"
 	"time"
 
 	"github.com/rookery-im/rookery/bench/load/endpoint"
@@ -18,8 +19,11 @@ type Setup struct {
 	FirstFlow uint32     `json:"firstFlow"`
 	Users     []User     `json:"users"`
 	Flows     []Flow     `json:"flows"`
-	// Payload bytes of each message, at least 16.
-	Payload int `json:"payload"`
+	// Payload is the bytes of each message, at least 16. With a higher PayloadMax, the sizes spread evenly up to that.
+	Payload    int `json:"payload"`
+	PayloadMax int `json:"payloadMax,omitempty"`
+	// Sources are the local addresses of the connections. Without any, those to loopback come from Subnet.
+	Sources []netip.Addr `json:"sources,omitempty"`
 	// Subnet is the second byte of the source addresses, 127.Subnet.x.y. No two
 	// engines share one.
 	Subnet byte   `json:"subnet"`
@@ -108,13 +112,6 @@ type Drive struct {
 	Rate float64 `json:"rate,omitempty"`
 	// Parts, if set, divide Rate. Each message then goes to a random flow of its part, not to each in turn.
 	Parts []Part `json:"parts,omitempty"`
-	// Shed drops what an open loop is to send while Backlog messages of the flow
-	// have no answer, instead of letting them queue at the client without bound.
-	Shed    bool `json:"shed,omitempty"`
-	Backlog int  `json:"backlog,omitempty"`
-	// Mix of what is done at each time of an open loop, as shares; only sends
-	// if it is empty.
-	Mix Mix `json:"mix"`
 	// ToOffline sends only in the direct chats whose recipient is offline. NoPush asks for no notification.
 	ToOffline bool `json:"toOffline,omitempty"`
 	NoPush    bool `json:"noPush,omitempty"`
@@ -132,17 +129,6 @@ type Part struct {
 	Span
 	Rate float64 `json:"rate"`
 }
-
-// Mix is how often each thing is done, relative to the others.
-type Mix struct {
-	Send    float64 `json:"send"`
-	Read    float64 `json:"read"`
-	Typing  float64 `json:"typing"`
-	Watch   float64 `json:"watch"`
-	Restart float64 `json:"restart"` // hang up and connect again
-}
-
-func (m Mix) sum() float64 { return m.Send + m.Read + m.Typing + m.Watch + m.Restart }
 
 // Cut closes the connections of a span of users at once.
 type Cut struct {
@@ -228,11 +214,9 @@ type Status struct {
 	Open       int           `json:"open"` // messages that still expect an event
 	LastEvent  int64         `json:"lastEvent"`
 	Tally      ledger.Tally  `json:"tally"`
-	Shed       uint64        `json:"shed"`       // not sent, by Drive.Shed
 	Errors     uint64        `json:"errors"`     // error frames for sends
 	Woke       uint64        `json:"woke"`       // deliveries to a device that was idle for Setup.IdleAfter
 	Acks       uint64        `json:"acks"`       // frames sent
-	Actions    uint64        `json:"actions"`    // of a mix, other than sends
 	Frames     uint64        `json:"frames"`     // received
 	Idle       time.Duration `json:"idle"`       // waited for something to do, since the start
 	Run        time.Duration `json:"run"`        // since the start

@@ -239,9 +239,9 @@ func (e *Engine) onDeliver(i int, f *wire.Frame, now int64) {
 }
 
 func (e *Engine) intact(f int, number uint64, payload []byte) bool {
-	return len(payload) == len(e.filler) &&
+	return len(payload) == e.payloadSize(f, number) &&
 		binary.BigEndian.Uint64(payload) == uint64(e.setup.FirstFlow)+uint64(f) && binary.BigEndian.Uint64(payload[8:]) == number &&
-		bytes.Equal(payload[16:], e.filler[16:])
+		bytes.Equal(payload[16:], e.filler[16:len(payload)])
 }
 
 func (e *Engine) onReceipt(i int, f *wire.Frame, now int64) {

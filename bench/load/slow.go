@@ -10,7 +10,9 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/netip"
 	"sync"
+	"syscall"
 
 	"github.com/rookery-im/rookery/bench/load/endpoint"
 	"github.com/rookery-im/rookery/transport/poll"
@@ -99,11 +101,11 @@ func (e *Engine) dialTLS(i int) {
 	})
 }
 
-func (s *slowWork) handshake(ctx context.Context, to *endpoint.Endpoint, config *tls.Config, source [4]byte) (t *poll.TLS, err error) {
-	var dialer net.Dialer
-	if to.ManySources() {
-		dialer.LocalAddr = &net.TCPAddr{IP: source[:]}
-	}
+func (s *slowWork) handshake(ctx context.Context, to *endpoint.Endpoint, config *tls.Config, source netip.Addr) (t *poll.TLS, err error) {
+	dialer := net.Dialer{Control: func(_, _ string, socket syscall.RawConn) (bindErr error) {
+		err := socket.Control(func(fd uintptr) { bindErr = bindSource(int(fd), source) })
+		return errors.Join(err, bindErr)
+	}}
 	socket, err := dialer.DialContext(ctx, "tcp", to.IP.String())
 	if err != nil {
 		return nil, err

@@ -39,7 +39,7 @@ func phones(ctx context.Context, b *bench, r *report.Result) error {
 		p, err := b.phonesPhase(ctx, all, name, rate/all.Reach(chats), during)
 		p.Overload = len(r.Phases) > 0
 		r.Phases, latest[rate] = append(r.Phases, p), p
-		return p.Holds() && b.fleet.book.open == 0, err
+		return p.Holds(report.DefaultTargetMs) && b.fleet.book.open == 0, err
 	}
 	held, err := try(b.opts.deliveries, b.opts.during)
 	if err != nil {
@@ -51,7 +51,9 @@ func phones(ctx context.Context, b *bench, r *report.Result) error {
 		return nil
 	}
 	highest, err := pace.HighestConfirmed(b.opts.deliveries, held, b.opts.during, try)
-	r.SetHighest(highest, latest[highest])
+	if r.SetHighest(highest, latest[highest]); highest == 0 {
+		r.Note("no rate that was tried holds a p99 under %d ms", report.DefaultTargetMs)
+	}
 	return err
 }
 

@@ -47,15 +47,12 @@ func (c BarChart) Caption() string {
 
 // phaseBars compares the phases of a result.
 func phaseBars(r *Result) []BarChart {
-	if len(r.Attacks) > 0 { // their phases are hundreds
-		return nil
-	}
 	charts := []BarChart{
 		{Title: "Throughput", Unit: "messages/s", Better: Higher},
 		{Title: "Server CPU per message", Unit: "µs", Better: Lower},
 		{Title: "Time until delivered, median", Unit: "ms", Better: Lower},
 		{Title: "Time until delivered, 99th percentile", Unit: "ms", Better: Lower},
-		{Title: "Server memory", Unit: "MiB", Better: Lower},
+		{Title: "Server memory", Unit: "MB", Better: Lower},
 	}
 	for _, p := range r.Phases {
 		var deliver latency.Quantiles
@@ -66,7 +63,7 @@ func phaseBars(r *Result) []BarChart {
 		if p.Offered > 0 { // the bench has chosen it
 			throughput = 0
 		}
-		for i, v := range []float64{throughput, p.ServerCPUPerMillion, deliver.P50, deliver.P99, float64(p.ResidentBytes) / (1 << 20)} {
+		for i, v := range []float64{throughput, p.ServerCPUPerMillion, deliver.P50, deliver.P99, float64(p.ResidentBytes) / 1e6} {
 			if v > 0 {
 				charts[i].Bars = append(charts[i].Bars, Bar{Label: p.Name, Text: Number(v), Value: v})
 			}

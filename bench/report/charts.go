@@ -87,8 +87,8 @@ func charts(r *Result) ([]chart, error) {
 		value       func(Second) float64
 	}{
 		{"Accepted", "messages a second", func(s Second) float64 { return s.Rate }},
-		{"Processor of the node", "cores", func(s Second) float64 { return s.ServerCores }},
-		{"Resident memory of the node", "MiB", func(s Second) float64 { return float64(s.Resident) / (1 << 20) }},
+		{"CPU of the nodes", "cores", func(s Second) float64 { return s.ServerCores }},
+		{"Resident memory of the nodes", "MB", func(s Second) float64 { return float64(s.Resident) / 1e6 }},
 	} {
 		if err := add(c.title, func() (*plot.Plot, []line) { return overTime(r, c.axis, c.value) }); err != nil {
 			return nil, err

@@ -14,6 +14,9 @@ func Compare(w io.Writer, a, b *Result) error {
 	}
 	var s strings.Builder
 	fmt.Fprintf(&s, "%s: A of %s, B of %s\n\n", a.Scenario, a.Started.Format("2006-01-02 15:04"), b.Started.Format("2006-01-02 15:04"))
+	if differences := LoadDifferences(a, b); differences != nil {
+		fmt.Fprintf(&s, "The loads differ. In B:\n  %s\n\n", strings.Join(differences, "\n  "))
+	}
 	t := tabwriter.NewWriter(&s, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "\tA\tB\tB over A\t")
 	inA := map[string]Figure{}
@@ -25,18 +28,23 @@ func Compare(w io.Writer, a, b *Result) error {
 		seen[f.Name] = true
 		before, ok := inA[f.Name]
 		if !ok {
-			fmt.Fprintf(t, "%s\t-\t%s\t\t%s\n", f.Name, Number(f.Value), f.Unit)
+			fmt.Fprintf(t, "%s\t-\t%s\t\t%s\n", f.Name, cell(b, f), unitOf(f))
 			continue
 		}
-		fmt.Fprintf(t, "%s\t%s\t%s\t%.2f%s\t%s\n", f.Name, cell(a, before), cell(b, f), f.Value/before.Value, verdict(a, b, before, f), f.Unit)
+		fmt.Fprintf(t, "%s\t%s\t%s\t%.2f%s\t%s\n", f.Name, cell(a, before), cell(b, f), f.Value/before.Value, verdict(a, b, before, f), unitOf(f))
 	}
 	for _, f := range Figures(a) {
 		if !seen[f.Name] {
-			fmt.Fprintf(t, "%s\t%s\t-\t\t%s\n", f.Name, Number(f.Value), f.Unit)
+			fmt.Fprintf(t, "%s\t%s\t-\t\t%s\n", f.Name, cell(a, f), unitOf(f))
 		}
 	}
 	if err := t.Flush(); err != nil {
 		return fmt.Errorf("report: compare: %w", err)
+	}
+	for i, r := range []*Result{a, b} {
+		if r.Bottleneck != nil {
+			fmt.Fprintf(&s, "\n%c: %s", 'A'+i, r.Bottleneck.Sentence)
+		}
 	}
 	for _, n := range unfair(a, b) {
 		fmt.Fprintf(&s, "\ncareful: %s", n)
@@ -46,12 +54,36 @@ func Compare(w io.Writer, a, b *Result) error {
 	return err
 }
 
-func cell(r *Result, f Figure) string {
-	if s, ok := r.Spread[f.Name]; ok {
-		return fmt.Sprintf("%s (%s to %s)", Number(f.Value), Number(s[0]), Number(s[1]))
+// LoadDifferences describes how the load of b differs from that of a.
+func LoadDifferences(a, b *Result) []string {
+	all := Differences(a.Load, b.Load)
+	if a.TLS != b.TLS {
+		all = append(all, fmt.Sprintf("TLS is %v, not %v", b.TLS, a.TLS))
 	}
-	return Number(f.Value)
+	share := func(r *Result) string {
+		if r.Part == nil {
+			return "the whole run"
+		}
+		return r.Part.String()
+	}
+	if share(a) != share(b) {
+		all = append(all, fmt.Sprintf("the result is of %s, not of %s", share(b), share(a)))
+	}
+	if all == nil && a.Sessions != b.Sessions { // up to release 0.9, a run could be smaller than its flags
+		all = append(all, fmt.Sprintf("%d sessions were connected, not %d", b.Sessions, a.Sessions))
+	}
+	return all
 }
+
+func cell(r *Result, f Figure) string {
+	if spread := r.spreadOf(f); spread != "" {
+		return fmt.Sprintf("%s (%s)", quantity(f.Value, f.Unit), spread)
+	}
+	return quantity(f.Value, f.Unit)
+}
+
+// unitOf leaves out the unit of a size, which its cells have.
+func unitOf(f Figure) string { return strings.TrimPrefix(f.Unit, "B") }
 
 // verdict reports a difference only if the spreads do not overlap. Single runs have no spread.
 func verdict(a, b *Result, before, after Figure) string {
@@ -77,7 +109,7 @@ func unfair(a, b *Result) (out []string) {
 			out = append(out, fmt.Sprintf("%s differs: %v, %v", what, x, y))
 		}
 	}
-	differ("the machine", a.Machine.String(), b.Machine.String())
+	differ("the load generator's machine", a.Machine.String(), b.Machine.String())
 	if a.Population != "" && b.Population != "" {
 		differ("the population", a.Population, b.Population)
 	}

@@ -9,11 +9,10 @@ type Costs struct {
 	RestCores float64 `json:"restCores,omitempty"`
 	// DeliveryMicros is what is left of the traffic's CPU after the others, for each delivery.
 	// The errors of the other costs add up in this figure, so it is the least exact.
-	DeliveryMicros   float64 `json:"deliveryMicros,omitempty"`
-	VisitMicros      float64 `json:"visitMicros,omitempty"`     // at which nothing waits
-	PushMicros       float64 `json:"pushMicros,omitempty"`      // beyond storing its message, to a push service without TLS
-	HeartbeatMicros  float64 `json:"heartbeatMicros,omitempty"` // a ping and its pong, at up to 1,000 a second
-	FloorVisitMicros float64 `json:"floorVisitMicros,omitempty"`
+	DeliveryMicros  float64 `json:"deliveryMicros,omitempty"`
+	VisitMicros     float64 `json:"visitMicros,omitempty"`     // at which nothing waits
+	PushMicros      float64 `json:"pushMicros,omitempty"`      // beyond storing its message, to a push service without TLS
+	HeartbeatMicros float64 `json:"heartbeatMicros,omitempty"` // a ping and its pong, at up to 1,000 a second
 }
 
 // CostPhases are a phase with all kinds of work, and those with only one. Stored and Pushed may be empty.

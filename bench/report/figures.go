@@ -32,7 +32,7 @@ func Figures(r *Result) []Figure {
 	for _, p := range figures(r) {
 		out = append(out, p.Figure)
 	}
-	return out
+	return append(out, r.retired...)
 }
 
 func figures(r *Result) []place {
@@ -56,11 +56,6 @@ func figures(r *Result) []place {
 		add(name+".cpuMicros", &m.Micros, "µs", Lower)
 		add(name+".pairs", &m.Pairs, "pairs", Lower)
 	}
-	throughput := func(name string, t *Throughput) {
-		add(name+".share", &t.Share, "of the baseline", Higher)
-		add(name+".rate", &t.Rate, "MB/s", Higher)
-		add(name+".baseline", &t.Baseline, "MB/s", Neither)
-	}
 	chat := func(name string, c *Chat) {
 		add(name+".deliveryMicros", &c.Micros, "µs", Lower)
 		add(name+".sentP99Ms", &c.SentP99Ms, "ms", Lower)
@@ -71,34 +66,20 @@ func figures(r *Result) []place {
 		add(name+".mutations", &c.Mutations, "/delivery", Lower)
 	}
 	r.Beside.addFigures(add)
-	for i := range r.Stores {
-		for _, f := range r.Stores[i].figures() {
-			add(storePrefix+r.Stores[i].Size+"."+f.Name, f.at, f.Unit, f.Better)
-		}
-	}
-	for _, f := range r.StoreRatios.figures() {
-		add("storeRatios."+f.Name, f.at, "times", f.Better)
-	}
-	r.addHistory(add)
 	add("highestRate", &r.HighestRate, "deliveries/s", Higher)
 	add("highestRateConfirmedSeconds", &r.ConfirmedSeconds, "s", Neither)
 	add("costs.deliveryMicros", &r.Costs.DeliveryMicros, "µs", Lower)
 	add("costs.visitMicros", &r.Costs.VisitMicros, "µs", Lower)
-	add("costs.floorVisitMicros", &r.Costs.FloorVisitMicros, "µs", Neither)
 	add("costs.pushMicros", &r.Costs.PushMicros, "µs", Lower)
 	add("costs.heartbeatMicros", &r.Costs.HeartbeatMicros, "µs", Lower)
 	add("costs.restCores", &r.Costs.RestCores, "cores", Lower)
 	add("waitingBytesPerMessage", &r.WaitingBytesPerMessage, "B", Lower)
 	add("waitingFixedBytes", &r.WaitingFixedBytes, "B", Lower)
 	chat("direct", &r.Direct)
-	add("floorRatio", &r.FloorRatio, "times the floor", Lower)
 	chat("groups8", &r.Groups8)
 	chat("groups40", &r.Groups40)
 	chat("mixed", &r.Mixed)
 	chat("atHighest", &r.AtHighest)
-	add("floor.deliveryMicros", &r.Floor.Micros, "µs", Neither) // it describes the machine
-	add("floor.sentP99Ms", &r.Floor.SentP99Ms, "ms", Neither)
-	add("floor.deliverP99Ms", &r.Floor.DeliverP99Ms, "ms", Neither)
 	add("sessionsReached", &r.SessionsReached, "", Higher)
 	add("processes", &r.Processes, "", Neither)
 	add("connectRate", &r.ConnectRate, "sessions/s", Higher)
@@ -119,10 +100,6 @@ func figures(r *Result) []place {
 	add("residentBytes", &r.ResidentBytes, "B", Lower)
 	add("emptyAnonymousBytes", &r.EmptyAnonymousBytes, "B", Lower)
 	add("recoverSeconds", &r.RecoverSeconds, "s", Lower)
-	add("maximum", &r.Maximum, "messages/s", Higher)
-	add("acceptedShare", &r.AcceptedShare, "of the maximum", Higher)
-	add("acceptedP99Ms", &r.AcceptedP99Ms, "ms", Lower)
-	add("p99At90Ms", &r.P99At90Ms, "ms", Lower)
 	add("p99Ratio", &r.P99Ratio, "times", Lower)
 	add("restart.seconds", &r.Restart.Seconds, "s", Lower)
 	add("restart.movedPerSecond", &r.Restart.MovedPerSecond, "/s", Higher)
@@ -137,9 +114,6 @@ func figures(r *Result) []place {
 	add("moveSeconds", &r.MoveSeconds, "s", Lower)
 	add("movedReplicas", &r.MovedReplicas, "", Lower)
 	add("movedRatio", &r.MovedRatio, "times the least", Lower)
-	add("coldExtraMicros", &r.ColdExtraMicros, "µs/message", Lower)
-	add("coldCpuMicros", &r.ColdCPUMicros, "µs/message", Lower)
-	add("hotCpuMicros", &r.HotCPUMicros, "µs/message", Lower)
 	member("activeMember", &r.ActiveMember)
 	member("hibernatingMember", &r.HibernatingMember)
 	member("offlineMember", &r.OfflineMember)
@@ -148,14 +122,6 @@ func figures(r *Result) []place {
 	add("bytesWrittenPerDelivery", &r.BytesWrittenPerDelivery, "B", Lower)
 	quantiles("lastMemberMs", r.LastMemberMs)
 	quantiles("lastSubscriberMs", r.LastSubscriberMs)
-	throughput("download", &r.Download)
-	throughput("upload", &r.Upload)
-	add("bytesPerTransfer", &r.BytesPerTransfer, "B", Lower)
-	add("eventsPerSecond", &r.EventsPerSecond, "/s", Higher)
-	add("webhookCpuRatio", &r.WebhookCPURatio, "times", Lower)
-	add("deadCpuRatio", &r.DeadCPURatio, "times", Lower)
-	add("deadHeapRatio", &r.DeadHeapRatio, "times", Lower)
-	add("deadMemoryRatio", &r.DeadMemoryRatio, "times", Lower)
 	add("bytesPerSession", &r.BytesPerSession, "B", Lower)
 	add("heapBytesPerSession", &r.HeapBytesPerSession, "B", Lower)
 	add("otherBytesPerSession", &r.OtherBytesPerSession, "B", Lower)
@@ -213,8 +179,8 @@ func phaseNumbers() []phaseNumber {
 		{"other cores", func(p *Phase) float64 { return p.OtherCores }},
 		{"stolen cores", func(p *Phase) float64 { return p.StealCores }},
 		{"client busy %", func(p *Phase) float64 { return 100 * p.ClientBusy }},
-		{"peak anonymous MiB", func(p *Phase) float64 { return float64(p.MaxAnonymousBytes) / (1 << 20) }},
-		{"resident MiB", func(p *Phase) float64 { return float64(p.ResidentBytes) / (1 << 20) }},
+		{"peak anonymous MB", func(p *Phase) float64 { return float64(p.MaxAnonymousBytes) / 1e6 }},
+		{"resident MB", func(p *Phase) float64 { return float64(p.ResidentBytes) / 1e6 }},
 		{"written B/message", func(p *Phase) float64 { return p.BytesWrittenPerMessage }},
 		{"log B/message", func(p *Phase) float64 {
 			if p.Messages == 0 {
@@ -231,7 +197,6 @@ func phaseNumbers() []phaseNumber {
 		{"collections", func(p *Phase) float64 { return p.Collections }},
 		{"longest pause ms", func(p *Phase) float64 { return p.MaxPauseMs }},
 		{"refused", func(p *Phase) float64 { return float64(p.Refused) }},
-		{"shed by clients", func(p *Phase) float64 { return float64(p.Shed) }},
 		{"settled in s", func(p *Phase) float64 { return p.SettleSeconds }},
 	}
 }

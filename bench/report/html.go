@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"html/template"
 	"io"
-	"strings"
 )
 
 //go:embed page.html
@@ -14,15 +13,15 @@ var pageText string
 // page is what the template shows.
 type page struct {
 	*Result
-	Verdict    string
-	Figures    []Figure
-	Rows       []pageRow
-	AttackRows [][]string
-	Bars       []BarChart
-	OverTime   []chart
-	Charts     []chart
-	Commands   string
-	Failure    string
+	Verdict  string
+	Figures  []Figure
+	Rows     []pageRow
+	Bars     []BarChart
+	NodeRows [][]string
+	ByLoad   []chart
+	OverTime []chart
+	Charts   []chart
+	Failure  string
 }
 
 type pageRow struct {
@@ -34,18 +33,21 @@ type pageRow struct {
 func HTML(w io.Writer, r *Result) error {
 	t, err := template.New("page").Funcs(template.FuncMap{
 		"number": Number,
-		"spread": func(r *Result, name string) string {
-			if s, ok := r.Spread[name]; ok {
-				return fmt.Sprintf("%s to %s", Number(s[0]), Number(s[1]))
-			}
-			return ""
+		"shell":  shellCommand,
+		"spread": r.spreadOf,
+		"readable": func(f Figure) []string {
+			number, unit := readable(f.Value, f.Unit)
+			return []string{number, unit}
 		},
 	}).Parse(pageText + BarsTemplate)
 	if err != nil {
 		return fmt.Errorf("report: page: %w", err)
 	}
-	p := page{Result: r, Verdict: "ok", Figures: Figures(r), Rows: pageRows(r.Phases), AttackRows: attackRows(r.Attacks), Commands: strings.Join(r.Command, " ")}
+	p := page{Result: r, Verdict: "ok", Figures: Figures(r), Rows: pageRows(r.Phases), NodeRows: r.nodeRows()}
 	p.Bars = phaseBars(r)
+	if p.ByLoad, err = loadChart(r); err != nil {
+		return err
+	}
 	if p.OverTime, err = timelineCharts(r.Timeline, r.Stops, r.Background); err != nil {
 		return err
 	}

@@ -69,7 +69,6 @@ func numbered(i int, texts []string) (out []string) {
 
 // clone copies what medians are written into.
 func clone(r Result) Result {
-	r.Stores = slices.Clone(r.Stores)
 	copyOf(&r.SentMs)
 	copyOf(&r.DeliverMs)
 	copyOf(&r.ReceiptMs)
@@ -91,4 +90,9 @@ func copyOf[T any](p **T) {
 		v := **p
 		*p = &v
 	}
+}
+
+func middle(values []float64) float64 {
+	v := slices.Sorted(slices.Values(values))
+	return (v[(len(v)-1)/2] + v[len(v)/2]) / 2
 }

@@ -1,17 +1,21 @@
 package report
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
-
-	"github.com/rookery-im/rookery/bench/load/pace"
 )
 
-// Title names the scenario and, if it has several, the population that was measured.
+// Title names the scenario, the population that was measured if it has several, and the part if it is one.
 func (r *Result) Title() string {
-	if r.Population == "" {
-		return r.Scenario
+	title := r.Scenario
+	if r.Population != "" {
+		title += ", " + r.Population + " users"
 	}
-	return r.Scenario + ", " + r.Population + " users"
+	if r.Part != nil {
+		title += ", " + r.Part.String()
+	}
+	return title
 }
 
 // Chat is what one kind of chat costs in the phones scenario. CPU and counts are per delivery to a
@@ -38,53 +42,69 @@ func (p *Phase) Chat() Chat {
 	}
 }
 
-// AddFloor relates the direct chats to a result of floor. Doubts about the floor become notes,
-// because the node's own figures do not depend on it.
-func (r *Result) AddFloor(floor *Result) {
-	r.Floor, r.Costs.FloorVisitMicros = floor.Floor, floor.Costs.FloorVisitMicros
-	for _, p := range floor.Phases {
-		p.Step = false
-		r.Phases = append(r.Phases, p)
-	}
-	r.Notes = slices.Concat(r.Notes, floor.Notes, floor.Invalid, floor.Problems)
-	if floor.Costs.FloorVisitMicros > 0 { // only visits are compared
-		return
-	}
-	if r.Floor.Micros == 0 {
-		r.Note("the floor took too little CPU to measure: raise --during or --rate")
-		return
-	}
-	r.FloorRatio = r.Direct.Micros / r.Floor.Micros
-	if direct, relayed := r.deliveryRate("direct"), r.deliveryRate("floor"); direct < keptUp*relayed {
-		r.Note("floorRatio compares different rates: the node made %.0f deliveries a second, and the floor %.0f; lower --rate", direct, relayed)
-	}
-}
-
-// keptUp is the share of the floor's rate below which a node has fallen behind.
-const keptUp = 0.9
-
-func (r *Result) deliveryRate(phase string) float64 {
-	for i := range r.Phases {
-		if r.Phases[i].Name == phase {
-			return r.Phases[i].DeliveriesPerSecond
+// SetTraffic takes the figures of each kind of chat from its last step, and those of the whole result from the last of all.
+// A part gets no figures for each delivery, because the servers also work for the other parts.
+func (r *Result) SetTraffic() {
+	chats := map[string]*Chat{"direct": &r.Direct, "groups8": &r.Groups8, "groups40": &r.Groups40, "mixed": &r.Mixed}
+	for _, p := range r.Phases {
+		if !p.Step || p.Chats == "" {
+			continue
 		}
+		if chat := chats[p.Chats]; chat != nil && r.Part == nil && p.Name != RestartPhase {
+			*chat = p.Chat()
+			if n := p.DeliveriesPerSecond * p.Seconds; chat == &r.Mixed && n > 0 {
+				r.BytesWrittenPerDelivery = float64(p.BytesWritten) / n
+			}
+		}
+		r.ServerCPUPerMillion, r.BytesWrittenPerMessage = p.ServerCPUPerMillion, p.BytesWrittenPerMessage
+		r.DeliveriesPerSecond, r.VisitsPerSecond, r.PushesPerSecond = p.DeliveriesPerSecond, float64(p.Visits)/p.Seconds, float64(p.Pushes)/p.Seconds
+		r.ServerCores, r.ResidentBytes, r.MaxAnonymousBytes = p.ServerCores, float64(p.ResidentBytes), float64(p.MaxAnonymousBytes)
+		r.RowCacheBytes = p.RowCacheBytes
+		r.SentMs, r.DeliverMs, r.ReceiptMs, r.VisitMs = p.SentMs, p.DeliverMs, p.ReceiptMs, p.VisitMs
 	}
-	return 0
 }
 
-// HoldsMs bounds the p99 of a rate that holds.
-const HoldsMs = 100
+// DefaultTargetMs is the default of --target-p99, and was the only target up to release 0.9.
+const DefaultTargetMs = 100
 
-// Holds reports whether the server refused nothing, and accepted and delivered within HoldsMs at p99.
-func (p *Phase) Holds() bool {
-	return p.Refused == 0 && len(p.Codes) == 0 && p.SentMs != nil && p.DeliverMs != nil && max(p.SentMs.P99, p.DeliverMs.P99) < HoldsMs
+func (r *Result) targetMs() float64 { return cmp.Or(r.TargetP99Ms, DefaultTargetMs) }
+
+// Holds reports whether the server refused nothing, and accepted and delivered within the target at p99.
+func (p *Phase) Holds(targetMs float64) bool {
+	refusedNothing := p.Refused == 0 && len(p.Codes) == 0
+	return refusedNothing && p.SentMs != nil && p.DeliverMs != nil && max(p.SentMs.P99, p.DeliverMs.P99) < targetMs
 }
 
 // SetHighest records the highest rate and the phase that confirmed it. A rate of 0 means that none held.
 func (r *Result) SetHighest(rate float64, confirmation Phase) {
-	if rate == 0 {
-		r.Note("no rate that was tried holds a p99 under %d ms for %.0f s", HoldsMs, pace.ConfirmFor.Seconds())
-		return
+	r.TargetP99Ms = r.targetMs()
+	r.HighestRate, r.ConfirmedSeconds, r.AtHighest = 0, 0, Chat{}
+	if rate > 0 {
+		r.HighestRate, r.ConfirmedSeconds = rate, confirmation.Seconds
 	}
-	r.HighestRate, r.ConfirmedSeconds, r.AtHighest = rate, confirmation.Seconds, confirmation.Chat()
+	if rate > 0 && r.Part == nil {
+		r.AtHighest = confirmation.Chat()
+	}
+}
+
+// SetHighestStep is SetHighest without a search: it takes the highest step below the first that does not hold.
+func (r *Result) SetHighestStep() {
+	var highest Phase
+	for _, p := range r.byLoad() {
+		if !p.Holds(r.targetMs()) {
+			break
+		}
+		highest = p
+	}
+	r.SetHighest(highest.OfferedDeliveries, highest)
+}
+
+// requireTarget records a miss if one of the runs has found no rate that holds.
+func (r *Result) requireTarget() {
+	foundNone := func(run Result) bool { return run.TargetP99Ms > 0 && run.HighestRate == 0 }
+	if r.Incomplete == "" && (foundNone(*r) || slices.ContainsFunc(r.Runs, foundNone)) {
+		target := fmt.Sprintf("a p99 under %s ms", Number(r.targetMs()))
+		r.Missed = append(r.Missed, target)
+		r.MissedBecause = append(r.MissedBecause, "no rate that was tried holds "+target+"; --target-p99 sets that latency")
+	}
 }

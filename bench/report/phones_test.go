@@ -18,38 +18,8 @@ func TestHolds(t *testing.T) {
 		"delivers late":   {SentMs: fast, DeliverMs: slow},
 		"does not answer": {},
 	} {
-		if p.Holds() != (name == "holds") {
-			t.Errorf("%s: got %v", name, p.Holds())
-		}
-	}
-}
-
-// Each run is compared with its own floor, and a doubtful floor does not invalidate the node's figures.
-func TestMedianOfTheFloorRatio(t *testing.T) {
-	var runs []Result
-	for _, micros := range [][2]float64{{300, 100}, {400, 200}, {600, 120}} {
-		r, floor := New("phones"), New("floor")
-		r.Direct.Micros, floor.Floor.Micros = micros[0], micros[1]
-		floor.Invalidate("floor: late")
-		r.AddFloor(floor)
-		runs = append(runs, *r)
-	}
-	r := Median(runs)
-	if r.FloorRatio != 3 || r.Floor.Micros != 120 || r.Spread["floorRatio"] != [2]float64{2, 5} {
-		t.Errorf("%v times %v µs, spread %v", r.FloorRatio, r.Floor.Micros, r.Spread)
-	}
-	if !r.Valid || len(r.Notes) != 3 {
-		t.Errorf("valid: %v, notes %q", r.Valid, r.Notes)
-	}
-}
-
-// A node that falls behind is not compared at the floor's rate, and the result says so.
-func TestFloorRatioOfANodeThatFellBehind(t *testing.T) {
-	for rate, notes := range map[float64]int{2950: 0, 1400: 1} {
-		r := Result{Phases: []Phase{{Name: "direct", DeliveriesPerSecond: rate}, {Name: "groups8"}}}
-		r.AddFloor(&Result{Floor: Chat{Micros: 100}, Phases: []Phase{{Name: "floor", DeliveriesPerSecond: 3000}}})
-		if len(r.Notes) != notes {
-			t.Errorf("at %v a second: %q", rate, r.Notes)
+		if p.Holds(100) != (name == "holds") {
+			t.Errorf("%s: got %v", name, p.Holds(100))
 		}
 	}
 }

@@ -214,7 +214,7 @@ func TestCompare(t *testing.T) {
 	other.Machine.Cores, other.Command = 64, []string{"rookery", "bench", "pairs", "--users", "4", "--json=y.json"}
 	other.Invalidate("late")
 	unfair := say(side(1), other)
-	for _, want := range []string{"the machine differs", "the command differs: bench pairs --self, bench pairs --users 4", "B is not valid: late"} {
+	for _, want := range []string{"generator's machine differs", "the command differs: bench pairs --self, bench pairs --users 4", "B is not valid: late"} {
 		if !strings.Contains(unfair, want) {
 			t.Errorf("%q is not in\n%s", want, unfair)
 		}

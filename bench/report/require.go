@@ -36,6 +36,7 @@ func ParseRequirement(text string) (Requirement, error) {
 
 // Require records which requirements a result meets, and which it misses.
 func (r *Result) Require(all []Requirement) {
+	r.requireTarget()
 	for _, q := range all {
 		err := q.Check(r)
 		if r.Incomplete != "" {

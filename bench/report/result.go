@@ -33,6 +33,13 @@ type Result struct {
 	Nodes int  `json:"nodes,omitempty"`
 	TLS   bool `json:"tls,omitempty"` // of the devices
 
+	Bottleneck *Bottleneck `json:"bottleneck,omitempty"`
+	// Load has the value of each flag that shapes the load, defaults included. Sizes are those of all parts together.
+	Load map[string]string `json:"load,omitempty"`
+	// Part is set in the result of one of several generators. Generators lists them in the merged result.
+	Part       *Part       `json:"part,omitempty"`
+	Generators []Generator `json:"generators,omitempty"`
+
 	Beside *Beside `json:"beside,omitempty"`
 
 	Rate                float64 `json:"rate,omitempty"`
@@ -84,6 +91,7 @@ type Result struct {
 
 	// phones, whose latencies and costs per message are those of the last kind of chat
 	Population       string  `json:"population,omitempty"`                  // waking or resident
+	TargetP99Ms      float64 `json:"targetP99Ms,omitempty"`                 // if the run has looked for the highest rate
 	HighestRate      float64 `json:"highestRate,omitempty"`                 // deliveries/s, see Phase.Holds
 	ConfirmedSeconds float64 `json:"highestRateConfirmedSeconds,omitempty"` // of the phase in which it held
 	AtHighest        Chat    `json:"atHighest,omitzero"`
@@ -108,38 +116,13 @@ type Result struct {
 	Restart Restart `json:"restart,omitzero"`
 	Crash   Crash   `json:"crash,omitzero"`
 
-	// floor, and phones with direct chats
-	Floor      Chat    `json:"floor,omitzero"`
-	FloorRatio float64 `json:"floorRatio,omitempty"` // CPU of a direct delivery over that of the floor
-
 	Browsers *Browsers `json:"browsers,omitempty"`
 
-	// large
-	Stores      []Store `json:"stores,omitempty"`
-	StoreRatios Store   `json:"storeRatios,omitzero"` // the last over the first
-
-	HistoryCPU      Growth  `json:"historyCpu,omitzero"`
-	HistoryPage     Growth  `json:"historyPage,omitzero"`
-	HistoryWake     Growth  `json:"historyWake,omitzero"`
-	HistoryWakeLong Growth  `json:"historyWakeLong,omitzero"`
-	HistoryBytes    float64 `json:"historyBytes,omitempty"`
-
-	// saturate
-	Maximum       float64 `json:"maximum,omitempty"`       // messages/s
-	AcceptedShare float64 `json:"acceptedShare,omitempty"` // accepted rate over the maximum
-	AcceptedP99Ms float64 `json:"acceptedP99Ms,omitempty"` // of what was accepted past the maximum, see Phase.Accepted
-	P99At90Ms     float64 `json:"p99At90Ms,omitempty"`     // the same at 90 % of the maximum
-	P99Ratio      float64 `json:"p99Ratio,omitempty"`      // the one over the other
-
-	// join, of which p99Ratio is as well: of deliver, during the move over before it
+	// join
+	P99Ratio      float64 `json:"p99Ratio,omitempty"`      // of deliveries, during the move over before it
 	MoveSeconds   float64 `json:"moveSeconds,omitempty"`   // from the node's start until every group is where it ought to be
 	MovedReplicas float64 `json:"movedReplicas,omitempty"` // of shards, that are where none was before
 	MovedRatio    float64 `json:"movedRatio,omitempty"`    // to the least that evens out the load
-
-	// cold: server CPU per message
-	ColdCPUMicros   float64 `json:"coldCpuMicros,omitempty"`
-	HotCPUMicros    float64 `json:"hotCpuMicros,omitempty"`
-	ColdExtraMicros float64 `json:"coldExtraMicros,omitempty"` // the difference
 
 	// groups
 	PairCPUMicros           float64            `json:"pairCpuMicros,omitempty"` // per message of pairs with window 8
@@ -151,28 +134,13 @@ type Result struct {
 	LastMemberMs            *latency.Quantiles `json:"lastMemberMs,omitempty"` // at 10 messages/s
 	BytesWrittenPerDelivery float64            `json:"bytesWrittenPerDelivery,omitempty"`
 
-	// media, whose sentMs and deliverMs are those of the node's slowest phase with transfers
-	Download         Throughput `json:"download,omitzero"` // against http.FileServer
-	Upload           Throughput `json:"upload,omitzero"`   // against a plain write and fsync
-	BytesPerTransfer float64    `json:"bytesPerTransfer,omitempty"`
-
-	// webhooks, whose rate and CPU are those without webhooks, and whose sentMs is with a dead receiver
-	EventsPerSecond float64 `json:"eventsPerSecond,omitempty"`
-	WebhookCPURatio float64 `json:"webhookCpuRatio,omitempty"` // server CPU per message, over that without webhooks
-	DeadCPURatio    float64 `json:"deadCpuRatio,omitempty"`    // the same with a dead receiver
-	DeadMemoryRatio float64 `json:"deadMemoryRatio,omitempty"` // resident after the second phase with a dead receiver, over the first
-	DeadHeapRatio   float64 `json:"deadHeapRatio,omitempty"`   // the same for the live heap
-
-	// Attacks are of hostile, whose p99Ratio is the greatest of theirs.
-	Attacks []Attack `json:"attacks,omitempty"`
-
 	// LostConnections counts connections that ended unexpectedly. Their devices came back, and
 	// resent their unanswered messages.
 	LostConnections int `json:"lostConnections"`
 
-	// Closes is the event that frees a slot in the windows of pairs and devices: sent or receipt.
+	// Closes is the event that frees a slot in the windows of pairs: sent or receipt.
 	Closes string `json:"closes,omitempty"`
-	// Window1 and OpenLoop are phases of pairs and devices.
+	// Window1 and OpenLoop are phases of pairs.
 	Window1  *Phase `json:"window1,omitempty"`
 	Window8  *Phase `json:"window8,omitempty"`
 	OpenLoop *Phase `json:"openLoop,omitempty"`
@@ -205,19 +173,14 @@ type Result struct {
 	// medians, and Spread the least and the most of each.
 	Runs   []Result              `json:"runs,omitempty"`
 	Spread map[string][2]float64 `json:"spread,omitempty"`
+
+	retired []Figure // see keepRetired
 }
 
 // MemberCPU is the server CPU that one group message takes for one member.
 type MemberCPU struct {
 	Micros float64 `json:"cpuMicros"`
 	Pairs  float64 `json:"pairs,omitempty"` // Micros over Result.PairCPUMicros
-}
-
-// Throughput compares the node with a baseline from the same run, in MB/s.
-type Throughput struct {
-	Rate     float64 `json:"rate"`
-	Baseline float64 `json:"baseline"`
-	Share    float64 `json:"share"` // Rate over Baseline
 }
 
 // Resident memory by what it is, bytes of each session.
@@ -250,6 +213,7 @@ type Node struct {
 	Version         string             `json:"version"`
 	Go              string             `json:"go"`
 	Own             bool               `json:"own"`
+	Local           bool               `json:"local,omitempty"`    // all nodes ran on the generator's machine
 	Replicas        int                `json:"replicas,omitempty"` // of each shard; gateways hold none
 	History         bool               `json:"history,omitempty"`
 	CheckpointEvery string             `json:"checkpointEvery,omitempty"`
@@ -306,7 +270,6 @@ type Phase struct {
 	ReceiptMs    *latency.Quantiles `json:"receiptMs,omitempty"`
 	LastMemberMs *latency.Quantiles `json:"lastMemberMs,omitempty"`
 	AttemptMs    *latency.Quantiles `json:"attemptMs,omitempty"`
-	Delivered    *latency.Histogram `json:"-"` // the histogram behind DeliverMs, for merging with other phases
 	PingMs       *latency.Quantiles `json:"pingMs,omitempty"`
 	HelloMs      *latency.Quantiles `json:"helloMs,omitempty"`
 	VisitMs      *latency.Quantiles `json:"visitMs,omitempty"`
@@ -346,8 +309,15 @@ type Phase struct {
 	Heartbeats uint64  `json:"heartbeats,omitempty"` // pings of the clients, besides the server's own
 
 	Refused uint64            `json:"refused,omitempty"` // error frames for sends
-	Shed    uint64            `json:"shed,omitempty"`    // not sent, since the client's outbox was full
 	Codes   map[string]uint64 `json:"codes,omitempty"`
+
+	// Nodes and Generators have the usage of each, if the phase has lasted a second.
+	Nodes      []NodeUsage      `json:"nodes,omitempty"`
+	Generators []GeneratorUsage `json:"generators,omitempty"`
+
+	// Only a part has histograms. Those of the warm-up include the measured time.
+	Histograms       Histograms `json:"histograms,omitempty"`
+	WarmUpHistograms Histograms `json:"warmUpHistograms,omitempty"`
 
 	// For charts.
 	Series []Second                   `json:"series,omitempty"`
@@ -413,6 +383,9 @@ type Stop struct {
 	At   float64 `json:"at"` // as in Moment
 	Node string  `json:"node"`
 }
+
+// RestartPhase is the name of the phase in which the bench restarts nodes.
+const RestartPhase = "restart"
 
 // Restart has the figures of --rolling-restart.
 type Restart struct {

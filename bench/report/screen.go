@@ -3,6 +3,7 @@ package report
 import (
 	"fmt"
 	"io"
+	"math"
 	"regexp"
 	"slices"
 	"strings"
@@ -31,15 +32,12 @@ func Screen(w io.Writer, r *Result) error {
 	writeSteps(t, r)
 	for _, f := range r.headline() {
 		fmt.Fprintf(t, "  %s\t%s", f.Label(), withUnit(f.Value, f.Unit))
-		if s, ok := r.Spread[f.Name]; ok {
-			fmt.Fprintf(t, " (%s to %s)", withUnit(s[0], f.Unit), withUnit(s[1], f.Unit))
+		if spread := r.spreadOf(f); spread != "" {
+			fmt.Fprintf(t, " (%s)", spread)
 		}
 		fmt.Fprintln(t)
 	}
 	_ = t.Flush() // into a string
-	if len(r.Attacks) > 0 {
-		attacks(&b, r.Attacks)
-	}
 
 	b.WriteString("\n")
 	if r.FileSystem != nil && r.FileSystem.Memory {
@@ -52,21 +50,30 @@ func Screen(w io.Writer, r *Result) error {
 	if len(notes) > screenNotes {
 		fmt.Fprintf(&b, "These are %d of %d notes.\n", screenNotes, len(notes))
 	}
-	fmt.Fprintf(&b, "%s\n--verbose, --html and --json give every figure and note.\n\n%s\n", r.Coverage(), r.Summary())
+	fmt.Fprintf(&b, "%s\n--verbose, --html and --json give every figure and note.\n\n%s\n", r.Coverage(), r.verdict())
 	_, err := io.WriteString(w, b.String())
 	return err
 }
 
-// writeSteps lists the steps of a ramp, or of several kinds of chat.
+// verdict is the last lines of the output: the bottleneck, and the summary.
+func (r *Result) verdict() string {
+	if r.Bottleneck == nil {
+		return r.Summary()
+	}
+	return r.Bottleneck.Sentence + "\n" + r.Summary()
+}
+
+// writeSteps lists the steps of a ramp or of several kinds of chat, and the rates of a search.
 func writeSteps(w io.Writer, r *Result) {
 	steps := slices.DeleteFunc(slices.Clone(r.Phases), func(p Phase) bool { return !p.Step || p.DeliverMs == nil })
-	if r.Population == "" || len(steps) < 2 {
+	trials := slices.DeleteFunc(r.byLoad(), func(p Phase) bool { return p.Step || p.DeliverMs == nil })
+	if r.Population == "" || len(steps) == 0 || len(steps)+len(trials) < 2 {
 		return
 	}
-	for _, p := range steps[max(0, len(steps)-screenSteps):] {
+	for _, p := range slices.Concat(steps[max(0, len(steps)-screenSteps):], trials[:min(len(trials), screenSteps)]) {
 		fmt.Fprintf(w, "  %s\t%.0f deliveries a second, 99%% within %s ms\n", p.Name, p.DeliveriesPerSecond, Number(p.DeliverMs.P99))
 	}
-	fmt.Fprint(w, "\nIn the last step:\n")
+	fmt.Fprintf(w, "\nIn %s:\n", steps[len(steps)-1].Name)
 }
 
 // headline returns the figures that a scenario is run for.
@@ -90,14 +97,38 @@ func (r *Result) headline() []Figure {
 	return all[:min(len(all), screenFigures)]
 }
 
-func withUnit(v float64, unit string) string {
-	switch {
-	case unit == "B" && v >= 1e6:
-		v, unit = v/1e6, "MB"
-	case unit == "B":
-		unit = "bytes"
-	case unit == "/s":
+// readable returns a value's number and unit as people read them: 1.5 and GB, for 1.5e9 and B.
+func readable(v float64, unit string) (number, readableUnit string) {
+	if per, isSize := strings.CutPrefix(unit, "B"); isSize {
+		units := []string{"bytes", "kB", "MB", "GB", "TB"}
+		for ; math.Abs(v) >= 999.5 && len(units) > 1; units = units[1:] {
+			v /= 1000
+		}
+		unit = units[0] + per
+	} else if unit == "/s" {
 		unit = "a second"
 	}
-	return strings.TrimSpace(Number(v) + " " + unit)
+	return Number(v), unit
+}
+
+func withUnit(v float64, unit string) string {
+	number, unit := readable(v, unit)
+	return strings.TrimSpace(number + " " + unit)
+}
+
+// spreadOf returns the least and the most of a figure in several runs, or "".
+func (r *Result) spreadOf(f Figure) string {
+	s, ok := r.Spread[f.Name]
+	if !ok {
+		return ""
+	}
+	return quantity(s[0], f.Unit) + " to " + quantity(s[1], f.Unit)
+}
+
+// quantity is a number, with its unit only if that depends on the number.
+func quantity(v float64, unit string) string {
+	if strings.HasPrefix(unit, "B") {
+		return withUnit(v, "B")
+	}
+	return Number(v)
 }

@@ -8,14 +8,14 @@ import (
 	"strings"
 )
 
-// A step is a phase at a given rate. Closed loops, the floor and the trials of a search are no steps.
+// A step is a phase at a given rate. Closed loops and the trials of a search are no steps.
 // The phase of a restart is a step of the kind of chat that it continues.
 //
 //   - An upper bound holds for every step of each run. A message that is still open at a step's end counts
 //     with its wait so far.
 //   - A lower bound on rate, visitsPerSecond or deliveriesPerSecond holds for every step that offers more than
 //     the bound. A server that catches up within the step meets the bound, so only a bound on latency finds
-//     that outage. The closed loop's rate of pairs and devices is always tested.
+//     that outage. The closed loop's rate of pairs is always tested.
 //   - Where these rules cover no step, a requirement tests the figure of the whole result.
 //   - A comparison tests each step that both runs have, and a step with the figure in only one run is a miss.
 //     A count that is 0 in both runs meets ==0, and otherwise has the ratio 1.

@@ -61,8 +61,7 @@ func count(n uint64) string { return Number(float64(n)) }
 
 // mainFigures are those of the scenarios whose first figure is not what they are run for.
 var mainFigures = map[string]string{
-	"idle": "bytesPerSession", "offline": "drainRate", "recover": "recoverSeconds", "mixed": "deliverMs.p99", "join": "moveSeconds",
-	"hostile": "p99Ratio", "media": "download.rate", "webhooks": "eventsPerSecond", "saturate": "maximum", "cold": "coldExtraMicros",
+	"idle": "bytesPerSession", "offline": "drainRate", "recover": "recoverSeconds", "join": "moveSeconds",
 }
 
 func (r *Result) mainFigure() string {
@@ -78,7 +77,7 @@ func (r *Result) mainFigure() string {
 			count(uint64(r.Sessions)), Number(r.DeliverMs.P99), r.Browsers.LoopBusyPercent)
 	}
 	if r.HighestRate > 0 {
-		return fmt.Sprintf("up to %s deliveries a second, 99%% take less than %d ms", Number(r.HighestRate), HoldsMs)
+		return fmt.Sprintf("up to %s deliveries a second, 99%% take less than %s ms", Number(r.HighestRate), Number(r.targetMs()))
 	}
 	if r.Population != "" && r.DeliverMs != nil {
 		text := fmt.Sprintf("at %.0f deliveries a second, 99%% took at most %s ms", r.DeliveriesPerSecond, Number(r.DeliverMs.P99))
@@ -100,7 +99,7 @@ func (r *Result) mainFigure() string {
 		name = "deliverMs.p99"
 	}
 	f := all[max(0, slices.IndexFunc(all, func(f Figure) bool { return f.Name == name }))]
-	return strings.TrimSpace(fmt.Sprintf("%s: %s %s", f.Label(), Number(f.Value), f.Unit))
+	return f.Label() + ": " + withUnit(f.Value, f.Unit)
 }
 
 // Coverage says what the server's figures are of, or "" if there are none.

@@ -14,24 +14,18 @@ func Table(w io.Writer, r *Result) error {
 	fmt.Fprintf(&b, "\n%s\n%s\n\n", strings.ToUpper(r.Title()), strings.Repeat("=", len(r.Title())))
 	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	for _, f := range Figures(r) {
-		spread := ""
-		if s, ok := r.Spread[f.Name]; ok {
-			spread = fmt.Sprintf("%s to %s", Number(s[0]), Number(s[1]))
-		}
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\n", f.Name, Number(f.Value), f.Unit, spread)
+		number, unit := readable(f.Value, f.Unit)
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\n", f.Name, number, unit, r.spreadOf(f))
 	}
 	if err := t.Flush(); err != nil {
 		return fmt.Errorf("report: table: %w", err)
 	}
-	if len(r.Attacks) > 0 { // their phases are hundreds
-		b.WriteString("\n")
-		attacks(&b, r.Attacks)
-	} else if len(r.Phases) > 0 {
+	if len(r.Phases) > 0 {
 		b.WriteString("\nLatencies are p50 / p99 / p999.\n\n")
 		phases(&b, r.Phases)
 	}
 	ending(&b, r)
-	fmt.Fprintf(&b, "%s\n\n%s\n", r.Coverage(), r.Summary())
+	fmt.Fprintf(&b, "%s\n\n%s\n", r.Coverage(), r.verdict())
 	_, err := io.WriteString(w, b.String())
 	return err
 }
@@ -96,7 +90,7 @@ func ending(b *strings.Builder, r *Result) {
 	if err := r.Failed(); err != nil {
 		fmt.Fprintf(b, "FAILED: %v\n", err)
 	}
-	fmt.Fprintf(b, "\n%s\n", r.Machine)
+	fmt.Fprintf(b, "\n%s\n", strings.Join(r.Hardware(), "\n"))
 	if fs := r.FileSystem; fs != nil {
 		fmt.Fprintf(b, "data on %s (%s, %s)", fs.Name, fs.Device, fs.Options)
 		if fs.Memory {

@@ -7,6 +7,11 @@ import (
 	"github.com/rookery-im/rookery/bench/report"
 )
 
+const (
+	metricErasing      = "rookery_store_erasure_running"
+	metricErasureBytes = "rookery_store_erasure_written_bytes_total"
+)
+
 // backgroundCounters names, for each kind of a node's work in the background, the metrics that grow with that work.
 var backgroundCounters = map[string][]string{
 	report.Collection: {metricPauses},

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/netip"
 	"os/exec"
 	"time"
 
@@ -29,10 +30,13 @@ type Env struct {
 	// Spawn returns the command for another process that runs load.Serve. If nil, one worker must
 	// suffice.
 	Spawn func() *exec.Cmd
-	// StartRelay starts the relay of Floor on the disk of our own node.
-	StartRelay func(context.Context) (*target.Node, error)
-	// Payload of a message, bytes.
-	Payload int
+	// Payload, PayloadMax and Sources are those of load.Setup.
+	Payload, PayloadMax int
+	Sources             []netip.Addr
+	// RoundTrip is that to the servers, if it was measured.
+	RoundTrip time.Duration
+	// Part is set if this is one of several generators.
+	Part *report.Part
 	// AckDelay and AckEach are how devices ack, see load.Setup.
 	AckDelay time.Duration
 	AckEach  bool
@@ -47,6 +51,8 @@ type Env struct {
 
 	// unobserved, if set, is why samples leave out the counters of the server.
 	unobserved string
+	// nextTurn is when the timetable of a part begins its next phase.
+	nextTurn time.Time
 	// What Run keeps for the case that the scenario ends early.
 	result    *report.Result
 	timeline  *timeline
@@ -119,6 +125,11 @@ func (e *Env) Build(ctx context.Context, c ConnKind, groups ...Cohort) (*World, 
 	for _, g := range groups {
 		w.devs += g.Users * g.Devices
 	}
+	if c == Sockets {
+		if err := e.checkRoom(w.devs+probes, 0); err != nil {
+			return nil, err
+		}
+	}
 	begin := time.Now()
 	prefix, run, err := newRun()
 	if err != nil {
@@ -161,7 +172,8 @@ func (w *World) startWorkers(ctx context.Context, run ledger.Run, setups []load.
 	e := w.env
 	for i := range setups {
 		s := &setups[i]
-		s.Targets, s.Run, s.Payload = e.Node.Addresses(), run, e.Payload
+		s.Targets, s.Sources, s.Run = e.Node.Addresses(), e.Sources, run
+		s.Payload, s.PayloadMax = e.Payload, e.PayloadMax
 		s.LeadersChange = !e.Node.Own() || len(e.Node.Others) > 0
 		s.AckDelay, s.AckEach = e.AckDelay, e.AckEach
 		s.Seed, s.Subnet = e.Seed+uint64(i), byte(1+i)
@@ -211,7 +223,7 @@ func (e *Env) workers(devices int) (int, error) {
 		return 0, fmt.Errorf("scenario: %d devices need %d processes, and there is no way to start one", devices, n)
 	}
 	if n > 200 {
-		return 0, fmt.Errorf("scenario: %d devices need %d processes", devices, n)
+		return 0, fmt.Errorf("scenario: %d devices need %d processes; raise ulimit -n", devices, n)
 	}
 	return n, nil
 }

@@ -83,7 +83,7 @@ func describeClients(r *report.Result, st load.Status) {
 
 // judgeServer records what the server has kept from a phase.
 func judgeServer(r *report.Result, p *report.Phase) {
-	if p.ServerUnknown != "" {
+	if p.ServerUnknown != "" && p.ServerUnknown != readByFirstPart {
 		r.Note("server figures are left out where %s", p.ServerUnknown)
 	}
 	if p.PauseIsBound {

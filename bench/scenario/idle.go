@@ -17,7 +17,7 @@ import (
 
 // Idle measures the memory of many idle sessions.
 type Idle struct {
-	Sessions  int
+	sessions
 	Rest      time.Duration
 	Simulated bool
 	Sample    int
@@ -55,7 +55,7 @@ const (
 
 // Flags of the scenario.
 func (i *Idle) Flags(fs *flag.FlagSet) {
-	fs.IntVar(&i.Sessions, "sessions", 0, fmt.Sprintf("sessions, one per user, capped by the descriptor limit (default %d; with --stand-in %d)", idleSessions, idleSimulated))
+	fs.IntVar(&i.Sessions, "sessions", 0, fmt.Sprintf("sessions, one per user (default %d; with --stand-in %d)", idleSessions, idleSimulated))
 	fs.DurationVar(&i.Rest, "rest", 12*time.Second, "idle time between the collections and the memory measurement; twice as much passes before them, which should cover a checkpoint")
 	fs.BoolVar(&i.Simulated, "stand-in", false, "with --self: use simulated sockets, to exceed the descriptor limit")
 	fs.IntVar(&i.Sample, "sample", idleSample, "with --stand-in: sessions that get a message at the end")
@@ -72,14 +72,14 @@ func (i *Idle) Settings() Settings {
 
 // Validate reports every invalid parameter.
 func (i *Idle) Validate() error {
-	if i.Sessions == 0 {
+	if i.total() == 0 {
 		i.Sessions = idleSessions
 		if i.Simulated {
 			i.Sessions = idleSimulated
 		}
 	}
 	var f faults
-	f.check(i.Sessions >= 2, "sessions: %d must be at least 2", i.Sessions)
+	f.even("sessions", i.Sessions)
 	f.check(i.Rest >= 0, "rest: %v must not be negative", i.Rest)
 	f.even("sample", i.Sample)
 	return f.err()
@@ -87,9 +87,10 @@ func (i *Idle) Validate() error {
 
 // weight is the memory of the node and of the kernel, in bytes.
 type weight struct {
-	resident float64
-	kernel   float64
-	parts    report.Resident
+	resident    float64
+	kernel      float64
+	parts       report.Resident
+	connections float64
 }
 
 // weigh reads the memory after two collections, which an idle runtime would run within minutes
@@ -109,7 +110,7 @@ func (e *Env) weigh(ctx context.Context, rest time.Duration) (weight, error) {
 		return weight{}, err
 	}
 	p, err := e.Node.Process(m)
-	return weight{float64(p.Resident), float64(machine.KernelMemory()), residentParts(m, p)}, err
+	return weight{float64(p.Resident), float64(machine.KernelMemory()), residentParts(m, p), m[metricConnections]}, err
 }
 
 // growth returns the bytes by which memory has grown. If they are too few to tell from the memory's
@@ -147,24 +148,11 @@ func residentParts(m target.Metrics, p machine.Process) report.Resident {
 	return r
 }
 
-// sessionsWithin is how many of n sessions the descriptors of one node allow,
-// an even number.
-func (e *Env) sessionsWithin(r *report.Result, n int) int {
-	const spare = 1000 // the node's files and requests
-	if room := e.Descriptors - spare; e.Descriptors > 0 && n > room {
-		r.Note("%d sessions instead of %d: a process may open %d descriptors here", room/2*2, n, e.Descriptors)
-		n = room
-	}
-	return n / 2 * 2
-}
-
 // size returns the number of sessions, the sample size and the kind of connections.
-func (i *Idle) size(env *Env, r *report.Result) (n, sample int, c ConnKind) {
-	if !i.Simulated {
-		n = env.sessionsWithin(r, i.Sessions)
+func (i *Idle) size(r *report.Result) (n, sample int, c ConnKind) {
+	if n = i.Sessions; !i.Simulated {
 		return n, n, Sockets
 	}
-	n = i.Sessions / 2 * 2
 	if sample = min(i.Sample, n); sample < n {
 		r.Note("a message was sent to %d of the %d sessions, to keep the run short", sample, n)
 	}
@@ -178,7 +166,12 @@ func (i *Idle) Run(ctx context.Context, env *Env) (_ *report.Result, err error) 
 		return nil, errors.New("idle starts only one node: omit --nodes")
 	}
 	r := env.newResult(i.Name())
-	n, sample, carriage := i.size(env, r)
+	n, sample, carriage := i.size(r)
+	if carriage == Sockets {
+		if err := errors.Join(env.checkSeesAllParts(), env.checkRoom(n+probes, 0)); err != nil {
+			return nil, err
+		}
+	}
 	if !env.Node.Own() {
 		r.Note("the node is not fresh: its earlier memory is the baseline")
 	}
@@ -189,6 +182,9 @@ func (i *Idle) Run(ctx context.Context, env *Env) (_ *report.Result, err error) 
 	if err != nil {
 		return nil, err
 	}
+	if err := env.awaitTurn(ctx, "connect", 0); err != nil {
+		return nil, err
+	}
 	w, err := env.Build(ctx, carriage, Cohort{Users: n, Devices: 1, Pattern: Both})
 	if err != nil {
 		return nil, err
@@ -197,7 +193,10 @@ func (i *Idle) Run(ctx context.Context, env *Env) (_ *report.Result, err error) 
 	if _, err := w.Connect(ctx, 0, Everybody); err != nil {
 		return nil, err
 	}
-	if err := env.hibernate(ctx, r, n); err != nil {
+	if err := env.awaitAllParts(ctx, i.total()); err != nil {
+		return nil, err
+	}
+	if err := env.hibernate(ctx, r, i.total()); err != nil {
 		return nil, err
 	}
 	runtime.GC() // collect the setup's garbage before pings are timed
@@ -223,6 +222,7 @@ func (i *Idle) Run(ctx context.Context, env *Env) (_ *report.Result, err error) 
 		}
 		r.MaxStallMs = max(r.MaxStallMs, stall)
 	}
+	r.Phases[len(r.Phases)-1].Generators = nil // a forced collection takes all CPU, and is no bottleneck
 	each, err := w.oneToEach(ctx, 0, sample)
 	if err != nil {
 		return nil, err
@@ -316,7 +316,10 @@ func (i *Idle) weigh(ctx context.Context, env *Env, r *report.Result, n int, bas
 	if err != nil {
 		return err
 	}
-	each := float64(n)
+	if env.Part != nil && int(full.connections) < i.total() {
+		r.Invalidate("the nodes had only %.0f of %d sessions when their memory was measured", full.connections, i.total())
+	}
+	each := float64(i.total())
 	r.Sessions = n
 	grown, heap := full.resident-base.resident, full.parts.Heap-base.parts.Heap
 	if r.BytesPerSession = growth(r, "bytesPerSession", grown) / each; r.BytesPerSession > 0 {
@@ -329,7 +332,10 @@ func (i *Idle) weigh(ctx context.Context, env *Env, r *report.Result, n int, bas
 	if !i.Simulated { // both ends of each connection are in this kernel
 		r.KernelBytesPerSession /= 2
 	}
-	env.Printf("resident %s MiB before, %s MiB with %d sessions", report.Number(base.resident/bytesPerMiB), report.Number(full.resident/bytesPerMiB), n)
+	env.Printf("resident %s MiB before, %s MiB with %d sessions", report.Number(base.resident/bytesPerMiB), report.Number(full.resident/bytesPerMiB), i.total())
+	if env.Part != nil { // the other parts may still be measuring
+		return pass(ctx, partGap)
+	}
 	return nil
 }
 

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/bench/load"
-	"github.com/rookery-im/rookery/bench/load/latency"
 	"github.com/rookery-im/rookery/bench/report"
 	"github.com/rookery-im/rookery/bench/target"
 )
@@ -92,12 +91,11 @@ func (w *World) Measure(ctx context.Context, s PhaseSpec) (p report.Phase, err e
 	if err != nil && errors.Is(context.Cause(ctx), target.ErrEnded) { // the open messages will never arrive, so they have no latency
 		replies, warm = nil, nil
 	}
-	latencies(&p, load.Merge(replies))
+	w.env.setLatencies(&p, histograms(&p, load.Merge(replies)))
 	if p.Step && continuesRamp {
-		all := load.Merge(append(warm, replies...))
-		p.WithWarmUp = &report.Latencies{
-			SentMs: all.Sent.Quantiles(), DeliverMs: all.Delivered.Quantiles(), ReceiptMs: all.Receipted.Quantiles(), VisitMs: all.Visit.Quantiles(),
-			AttemptMs: all.Attempt.Quantiles(),
+		all := histograms(&report.Phase{}, load.Merge(append(warm, replies...)))
+		if p.WithWarmUp = all.Latencies(); w.env.Part != nil {
+			p.WarmUpHistograms = all
 		}
 	}
 
@@ -116,6 +114,9 @@ func (w *World) Measure(ctx context.Context, s PhaseSpec) (p report.Phase, err e
 // latencies until then.
 func (w *World) warmUp(ctx context.Context, s PhaseSpec) (first sample, warm []load.Reply, err error) {
 	if err := w.env.Side.meet(ctx); err != nil {
+		return first, warm, err
+	}
+	if err := w.env.awaitTurn(ctx, s.Name, s.Warm+s.During); err != nil {
 		return first, warm, err
 	}
 	was, err := w.status(ctx)
@@ -289,7 +290,7 @@ func phase(a, b sample, seen sample) report.Phase {
 		Visits: b.load.Visits - a.load.Visits, Heartbeats: b.load.Heartbeats - a.load.Heartbeats,
 		Collections: diff(metricPauses), PauseMs: 1000 * diff(metricPauseSum), MaxPauseMs: 1000 * seen.pause, PauseIsBound: seen.pause > seen.exactPause,
 
-		Refused: b.load.Errors - a.load.Errors, Shed: b.load.Shed - a.load.Shed, Series: seen.series,
+		Refused: b.load.Errors - a.load.Errors, Series: seen.series,
 	}
 	p.DeliveriesPerSecond = float64(b.load.Tally.Delivered-a.load.Tally.Delivered) / took
 	p.Rate = float64(p.Messages) / took
@@ -297,6 +298,7 @@ func phase(a, b sample, seen sample) report.Phase {
 		p.SyncMeanMs = 1000 * diff(metricSyncTime) / n
 	}
 	perMessage(&p, a, b)
+	setUsage(&p, a, b)
 	return p
 }
 
@@ -311,25 +313,26 @@ func perMessage(p *report.Phase, a, b sample) {
 	p.BytesWrittenPerMessage = float64(p.BytesWritten) / float64(p.Messages)
 }
 
-// latencies puts a report's histograms into a phase.
-func latencies(p *report.Phase, r load.Report) {
-	p.SentMs, p.DeliverMs, p.ReceiptMs = r.Sent.Quantiles(), r.Delivered.Quantiles(), r.Receipted.Quantiles()
-	p.Delivered, p.LastMemberMs = r.Delivered, r.Last.Quantiles()
-	p.PingMs, p.LateMs, p.VisitMs = r.Ping.Quantiles(), r.Late.Quantiles(), r.Visit.Quantiles()
-	if p.Offered == 0 { // a closed loop has no schedule but that of the pings
-		p.LateMs = r.PingLate.Quantiles()
-	}
-	if p.Refused > 0 {
-		p.AttemptMs = r.Attempt.Quantiles()
-	}
+// histograms returns those of a phase, to which it adds the report's error codes.
+func histograms(p *report.Phase, r load.Report) report.Histograms {
 	if len(r.Codes) > 0 {
 		p.Codes = r.Codes
 	}
-	p.Curves = map[string][]latency.Point{}
-	for name, h := range map[string]*latency.Histogram{"sent": r.Sent, "deliver": r.Delivered, "receipt": r.Receipted, "ping": r.Ping} {
-		if c := h.Curve(); c != nil {
-			p.Curves[name] = c
-		}
+	h := report.Histograms{
+		report.Sent: r.Sent, report.Deliver: r.Delivered, report.Receipt: r.Receipted, report.LastMember: r.Last,
+		report.Attempt: r.Attempt, report.Ping: r.Ping, report.Visit: r.Visit, report.Late: r.Late,
+	}
+	if p.Offered == 0 { // a closed loop has no schedule but that of the pings
+		h[report.Late] = r.PingLate
+	}
+	return h
+}
+
+// setLatencies completes a phase. A part keeps its histograms for the merge, and drops the servers'
+// costs for each message, because they include those of the other parts' messages.
+func (e *Env) setLatencies(p *report.Phase, h report.Histograms) {
+	if p.SetLatencies(h); e.Part != nil {
+		p.Histograms, p.ServerCPUPerMillion, p.BytesWrittenPerMessage = h, 0, 0
 	}
 }
 

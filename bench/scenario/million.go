@@ -161,7 +161,7 @@ func (m *millionRun) measure(ctx context.Context) error {
 	r.Problems = r.Problems[:min(len(r.Problems), 10)] // every worker reports the same
 	r.Sessions, r.SessionsReached = w.devs, float64(r.Tally.Delivered)
 	if r.StoppedBy != "" {
-		r.Note("stopped at %d of %d sessions: %s", w.devs, m.Sessions, r.StoppedBy)
+		r.Invalidate("stopped at %d of %d sessions: %s", w.devs, m.Sessions, r.StoppedBy)
 	}
 	if r.LostConnections > m.returned {
 		r.Invalidate("not all sessions stayed connected")

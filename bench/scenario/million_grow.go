@@ -88,7 +88,7 @@ func (m *millionRun) prepare(ctx context.Context, size int, newGateway bool) err
 	}
 	servers := env.Node.Addresses()
 	setup := load.Setup{
-		Targets: servers[len(servers)-1:], Run: run, FirstFlow: uint32(w.total), Users: appendUsers(nil, users), Payload: env.Payload,
+		Targets: servers[len(servers)-1:], Run: run, FirstFlow: uint32(w.total), Users: appendUsers(nil, users), Payload: env.Payload, PayloadMax: env.PayloadMax,
 		Subnet: byte(1 + len(w.fleet)), Seed: env.Seed, AckDelay: env.AckDelay, AckEach: env.AckEach,
 	}
 	for u := range size {

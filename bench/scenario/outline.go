@@ -33,9 +33,6 @@ func Outline(s Scenario, fs *flag.FlagSet, nodes int) (what string, takes time.D
 	sessions, _ := strconv.Atoi(value["sessions"])
 
 	phases := max(1, usualPhases[s.Name()])
-	if h, ok := s.(*Hostile); ok {
-		phases = 2 * h.Rounds * len(h.attacks())
-	}
 	if what = s.Doc(); sessions > 0 {
 		what += fmt.Sprintf(".\nIt connects %s sessions", report.Number(float64(sessions)))
 	}
@@ -44,17 +41,22 @@ func Outline(s Scenario, fs *flag.FlagSet, nodes int) (what string, takes time.D
 
 // With default flags: the phases of the scenarios that have several, and the minutes of work outside phases.
 var (
-	usualPhases  = map[string]int{"pairs": 4, "devices": 4, "saturate": 5, "media": 6, "webhooks": 4, "groups": 6, "history": 6, "join": 2}
-	setupMinutes = map[string]int{"large": 20, "history": 3, "offline": 1, "waiting": 1, "join": 1, "recover": 1, "cold": 1, "browsers": 1}
+	usualPhases  = map[string]int{"pairs": 4, "groups": 6, "join": 2}
+	setupMinutes = map[string]int{"offline": 1, "waiting": 1, "join": 1, "recover": 1, "browsers": 1}
 )
 
 func times(n int, each time.Duration) time.Duration { return time.Duration(n) * each }
 
+func (p *Phones) steps() int { return len(strings.Split(p.Chats, ",")) * len(p.Ramp) }
+
 func (p *Phones) outline(nodes int) (what string, takes time.Duration) {
 	accounts := max(p.accounts, people.New(p.Users, p.Offline, 0).All)
-	steps, phase := len(strings.Split(p.Chats, ","))*len(p.Ramp), p.Warm+p.During+time.Second
+	steps, phase := p.steps(), p.Warm+p.During+time.Second
 	what = fmt.Sprintf("it makes %s accounts, keeps %s connected,\nand delivers %s messages a second for %v",
 		report.Number(float64(accounts)), report.Number(float64(p.Users)), strings.ReplaceAll(rampFlag{p}.String(), ",", ", then "), p.During)
+	if p.parts > 0 {
+		what += " together with the other parts"
+	}
 	if steps > 1 {
 		what += fmt.Sprintf(" in each of %d steps", steps)
 	}
@@ -64,9 +66,6 @@ func (p *Phones) outline(nodes int) (what string, takes time.Duration) {
 
 	setup := times(accounts, 200*time.Microsecond) + times(p.Users*(1+3*p.History), time.Millisecond)
 	takes = times(min(nodes, 2), setup) + times(steps, phase)
-	if p.wantsFloor() {
-		takes += phase
-	}
 	switch {
 	case p.RollingRestart:
 		what += ".\nThen it restarts each node"

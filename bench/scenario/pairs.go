@@ -36,13 +36,11 @@ func (*Pairs) Doc() string {
 }
 
 // Flags of the scenario.
-func (p *Pairs) Flags(fs *flag.FlagSet) { p.flags(fs, 1, 20*time.Second) }
-
-func (p *Pairs) flags(fs *flag.FlagSet, devices int, during time.Duration) {
+func (p *Pairs) Flags(fs *flag.FlagSet) {
 	fs.IntVar(&p.Users, "users", 2000, "number of users, who send in pairs")
-	fs.IntVar(&p.Devices, "devices", devices, "devices of each user, all connected")
+	fs.IntVar(&p.Devices, "devices", 1, "devices of each user, all connected")
 	fs.DurationVar(&p.Warm, "warm", 3*time.Second, "warm-up before each phase, not counted")
-	fs.DurationVar(&p.During, "during", during, "duration of each phase")
+	fs.DurationVar(&p.During, "during", 20*time.Second, "duration of each phase")
 	fs.StringVar(&p.Windows, "windows", "both", "closed loops: 1, 8, both or none")
 	fs.StringVar(&p.Closes, "closes", "sent", "what frees a slot in the window: sent or receipt")
 	fs.Float64Var(&p.Open, "open", 0.5, "open loop: messages a second, or up to 1 the share of window 1's rate; 0 leaves it out")
@@ -64,12 +62,8 @@ func (p *Pairs) Validate() error {
 }
 
 // Run measures once.
-func (p *Pairs) Run(ctx context.Context, env *Env) (*report.Result, error) {
-	return p.run(ctx, env, p.Name())
-}
-
-func (p *Pairs) run(ctx context.Context, env *Env, name string) (_ *report.Result, err error) {
-	r := env.newResult(name)
+func (p *Pairs) Run(ctx context.Context, env *Env) (_ *report.Result, err error) {
+	r := env.newResult(p.Name())
 	r.Closes = p.Closes
 	w, err := env.Build(ctx, Sockets, Cohort{Users: p.Users, Devices: p.Devices, Pattern: Both})
 	if err != nil {

@@ -45,6 +45,9 @@ func (*Peak) NeedsLimits() bool { return true }
 // Validate reports every invalid parameter.
 func (p *Peak) Validate() error { return p.phones.Validate() }
 
+// Divide keeps a part's share of the users and rates.
+func (p *Peak) Divide(part report.Part) { p.phones.Divide(part) }
+
 // Run measures once.
 func (p *Peak) Run(ctx context.Context, env *Env) (*report.Result, error) {
 	return p.phones.run(ctx, env, p.Name())

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/bench/load"
+	"github.com/rookery-im/rookery/bench/load/latency"
 	"github.com/rookery-im/rookery/bench/load/pace"
 	"github.com/rookery-im/rookery/bench/load/people"
 	"github.com/rookery-im/rookery/bench/report"
@@ -26,6 +28,8 @@ type Phones struct {
 	Offline        float64
 	History        int
 	Chats          string
+	Mix            mix
+	TargetP99      time.Duration
 	Rate           float64 // the last of Ramp
 	Ramp           []float64
 	Connects       float64
@@ -33,7 +37,6 @@ type Phones struct {
 	Warm, During   time.Duration
 	HibernateAfter time.Duration
 	Resident       bool
-	Floor          bool
 	Search         bool
 	Restarts       bool
 	RollingRestart bool
@@ -42,9 +45,12 @@ type Phones struct {
 	// Peak sets these.
 	accounts           int     // all users, if there are more than those with chats
 	deliveriesPerVisit float64 // gives Connects, unless that is set
+
+	parts int // after Divide; Ramp stays that of all parts, because it names the phases
+	given func(flag string) bool
 }
 
-// A phase has one kind of chat, or is mixed: each kind then makes a third of the deliveries.
+// A phase has one kind of chat, or is mixed: --mix then gives the share of each kind.
 const (
 	phoneChats  = "direct,groups8,groups40,mixed"
 	directChats = "direct"
@@ -79,21 +85,6 @@ func (p *Phones) Flags(fs *flag.FlagSet) {
 
 // flags takes the defaults that presets change from p.
 func (p *Phones) flags(fs *flag.FlagSet) {
-	p.loadFlags(fs)
-	fs.IntVar(&p.History, "history", 1, "earlier messages to each contact and group")
-	fs.StringVar(&p.Chats, "chats", p.Chats, "phases to run, separated by commas: direct, groups8, groups40, mixed or away")
-	fs.DurationVar(&p.HibernateAfter, "hibernate-after", wakingHibernateAfter, "the node's hibernate-after, which --self sets")
-	fs.BoolVar(&p.Resident, "resident", p.Resident, "the node keeps its default timers for hibernation and checkpoints, so that users stay in memory")
-	fs.BoolVar(&p.Floor, "floor", true, "run the scenario floor first, to compare direct chats or visits with; --floor=false skips that")
-	fs.BoolVar(&p.Costs, "costs", true, "with visits: five more phases give the CPU of a visit, a push and a heartbeat; --costs=false skips them")
-	fs.BoolVar(&p.Search, "search", p.Search, "find the highest rate at which the last of --chats holds a p99 under 100 ms for 30 s; --search=false or a ramp skips that")
-	fs.BoolVar(&p.Restarts, "restarts", false, "nodes will restart: take no server figures, skip the search, and allow a late generator")
-	fs.BoolVar(&p.RollingRestart, "rolling-restart", false, "with --self --nodes 3: in one more phase of traffic, each node in turn gets SIGTERM and starts again; it implies --restarts")
-	fs.StringVar(&p.Profiles, "server-profiles", "", "write the first node's CPU profile of each phase into this `directory`")
-}
-
-// loadFlags are those that Floor has too.
-func (p *Phones) loadFlags(fs *flag.FlagSet) {
 	fs.IntVar(&p.Users, "users", 10_000, "connected users")
 	fs.Float64Var(&p.Offline, "offline", p.Offline, "share of the users with chats who are offline and have a push target; they come on top of --users")
 	p.Ramp = []float64{p.Rate}
@@ -101,6 +92,22 @@ func (p *Phones) loadFlags(fs *flag.FlagSet) {
 	fs.Float64Var(&p.Connects, "connects", 0, "visits a second: an offline phone connects, fetches what waits, stays for 2 s and leaves")
 	fs.DurationVar(&p.Warm, "warm", 3*time.Second, "warm-up before each phase, not counted")
 	fs.DurationVar(&p.During, "during", p.During, "duration of each phase")
+	fs.IntVar(&p.History, "history", 1, "earlier messages to each contact and group")
+	fs.StringVar(&p.Chats, "chats", p.Chats, "phases to run, separated by commas: direct, groupsN for groups of N members, mixed or away; only mixed if --mix is given")
+	p.Mix = defaultMix()
+	fs.Var(&p.Mix, "mix", "`shares` of the deliveries in the phase mixed, such as direct=70,group8=20,group200=10")
+	fs.DurationVar(&p.TargetP99, "target-p99", report.DefaultTargetMs*time.Millisecond, "the latency that the highest rate must hold; without a search, it is tested at each --rate")
+	p.given = func(name string) (given bool) {
+		fs.Visit(func(f *flag.Flag) { given = given || f.Name == name })
+		return given
+	}
+	fs.DurationVar(&p.HibernateAfter, "hibernate-after", wakingHibernateAfter, "the node's hibernate-after, which --self sets")
+	fs.BoolVar(&p.Resident, "resident", p.Resident, "the node keeps its default timers for hibernation and checkpoints, so that users stay in memory")
+	fs.BoolVar(&p.Costs, "costs", true, "with visits: five more phases give the CPU of a visit, a push and a heartbeat; --costs=false or --part skips them")
+	fs.BoolVar(&p.Search, "search", p.Search, "find the highest rate at which the last of --chats holds --target-p99 for 30 s; --search=false, a ramp or --part skips that")
+	fs.BoolVar(&p.Restarts, "restarts", false, "nodes will restart: take no server figures, skip the search, and allow a late generator")
+	fs.BoolVar(&p.RollingRestart, "rolling-restart", false, "with --self --nodes 3: in one more phase of traffic, each node in turn gets SIGTERM and starts again; it implies --restarts")
+	fs.StringVar(&p.Profiles, "server-profiles", "", "write the first node's CPU profile of each phase into this `directory`")
 }
 
 // rampFlag is --rate.
@@ -130,12 +137,39 @@ func (f rampFlag) Set(list string) (err error) {
 	return nil
 }
 
+// Divide keeps a part's share of the users and rates. Parts make no search and no phases for costs, which would need a coordinator.
+func (p *Phones) Divide(part report.Part) {
+	p.parts, p.Search, p.Costs = part.Of, false, false
+	p.Users, p.Connects = part.Share(p.Users), p.Connects/float64(part.Of)
+	if p.accounts > 0 { // its users with chats are rounded for each part
+		p.accounts = max(part.Share(p.accounts), people.New(p.Users, p.Offline, 0).All)
+	}
+}
+
+// share returns this generator's share of a rate of the run.
+func (p *Phones) share(rate float64) float64 { return rate / float64(max(1, p.parts)) }
+
+// groupSizes returns the sizes of all groups in the run, after directSize.
+func (p *Phones) groupSizes() []int {
+	sizes := append(slices.Collect(maps.Keys(p.Mix)), directSize)
+	for chats := range strings.SplitSeq(p.Chats, ",") {
+		size, _ := sizeOf(chats)
+		sizes = append(sizes, size)
+	}
+	slices.Sort(sizes)
+	return slices.Compact(sizes)
+}
+
 // visits returns how many there are in a second, at a rate of deliveries.
 func (p *Phones) visits(rate float64) float64 {
 	if p.Connects == 0 && p.deliveriesPerVisit > 0 {
 		return rate / p.deliveriesPerVisit
 	}
 	return p.Connects
+}
+
+func (p *Phones) hasChats(kind string) bool {
+	return slices.Contains(strings.Split(p.Chats, ","), kind)
 }
 
 func (p *Phones) hasVisits() bool { return p.visits(p.Rate) > 0 }
@@ -173,10 +207,17 @@ func (p *Phones) hibernationOverridden(flags []string) bool {
 // Validate reports every invalid parameter.
 func (p *Phones) Validate() error {
 	var f faults
-	for name := range strings.SplitSeq(p.Chats, ",") {
-		known := phoneChats + "," + awayChats
-		f.check(slices.Contains(strings.Split(known, ","), name), "chats: %q is not one of %s", name, known)
+	if p.given("mix") && !p.given("chats") {
+		p.Chats = mixedChats
 	}
+	for name := range strings.SplitSeq(p.Chats, ",") {
+		_, known := sizeOf(name)
+		f.check(known || name == mixedChats || name == awayChats, "chats: %q is not direct, mixed, away, or groupsN for groups of N members", name)
+	}
+	f.check(!p.given("mix") || p.hasChats(mixedChats), "mix: --chats must include mixed")
+	largest := slices.Max(p.groupSizes())
+	f.check(p.Users < 40 || p.Users >= largest, "users: %d are too few for a group of %d", p.Users, largest)
+	f.check(p.TargetP99 >= time.Millisecond && p.TargetP99 <= time.Minute, "target-p99: %v must be between 1ms and 1m", p.TargetP99)
 	if p.hasChats(awayChats) {
 		f.check(p.hasVisits(), "chats: away needs visits: give --connects")
 		f.check(!p.searches(), "chats: away has no time of delivery to search by: give --search=false")
@@ -190,7 +231,7 @@ func (p *Phones) Validate() error {
 		f.rate(rate)
 		highest = max(highest, rate)
 	}
-	p.checkVisits(&f, p.visits(highest))
+	p.checkVisits(&f, p.visits(p.share(highest)))
 	f.durations(p.During, p.Warm)
 	f.check(p.HibernateAfter >= time.Second, "hibernate-after: %v must be at least 1s", p.HibernateAfter)
 	f.check(!p.Resident || p.HibernateAfter == wakingHibernateAfter, "hibernate-after: cannot be combined with --resident")
@@ -218,6 +259,9 @@ func (p *Phones) Run(ctx context.Context, env *Env) (*report.Result, error) {
 func (p *Phones) run(ctx context.Context, env *Env, name string) (_ *report.Result, err error) {
 	r := env.newResult(name)
 	r.Population, _ = p.population()
+	if p.given("target-p99") || p.searches() && env.Side == nil {
+		r.TargetP99Ms = latency.Millis(p.TargetP99)
+	}
 	if !env.Node.Own() {
 		r.Note("the users are %s only if the node has the timers for that, which only --self sets", r.Population)
 	}
@@ -228,10 +272,6 @@ func (p *Phones) run(ctx context.Context, env *Env, name string) (_ *report.Resu
 		env.unobserved = "--restarts is given"
 	} else if p.RollingRestart {
 		env.unobserved = "--rolling-restart is given"
-	}
-	floor, err := p.measureFloor(ctx, env, r) // while the node is empty and idle
-	if err != nil {
-		return nil, fmt.Errorf("%w; --floor=false skips the floor", err)
 	}
 	if env.Node.Own() {
 		empty, err := env.look(ctx)
@@ -250,7 +290,7 @@ func (p *Phones) run(ctx context.Context, env *Env, name string) (_ *report.Resu
 	if err != nil {
 		return nil, err
 	}
-	publishTraffic(r, last)
+	r.SetTraffic()
 
 	if p.hasVisits() && p.Costs && !p.RollingRestart {
 		if err := p.measureCosts(ctx, w, r, last); err != nil {
@@ -261,26 +301,19 @@ func (p *Phones) run(ctx context.Context, env *Env, name string) (_ *report.Resu
 		if err := p.search(ctx, w, r, last); err != nil {
 			return nil, err
 		}
+	} else if r.TargetP99Ms > 0 {
+		r.SetHighestStep()
 	}
-	err = w.Finish(ctx, r)
-	if floor != nil {
-		r.AddFloor(floor)
-	}
-	return r, err
+	return r, w.Finish(ctx, r)
 }
 
 // measureTraffic runs the phases with chats, and returns the last.
 func (p *Phones) measureTraffic(ctx context.Context, w *phoneWorld, r *report.Result) (last report.Phase, err error) {
-	figures := map[string]*report.Chat{directChats: &r.Direct, "groups8": &r.Groups8, "groups40": &r.Groups40, mixedChats: &r.Mixed}
-	for chats := range strings.SplitSeq(p.Chats, ",") {
-		if last, err = p.ramp(ctx, w, r, chats, chats); err != nil {
+	kinds := strings.Split(p.Chats, ",")
+	for i, chats := range kinds {
+		// The offline users' fetch takes an unknown time, for which the timetable of parts has no room.
+		if last, err = p.ramp(ctx, w, r, chats, p.parts > 0 && i < len(kinds)-1); err != nil {
 			return last, err
-		}
-		if chats != awayChats {
-			*figures[chats] = last.Chat()
-		}
-		if n := last.DeliveriesPerSecond * last.Seconds; chats == mixedChats && n > 0 {
-			r.BytesWrittenPerDelivery = float64(last.BytesWritten) / n
 		}
 	}
 	if p.RollingRestart {
@@ -289,24 +322,15 @@ func (p *Phones) measureTraffic(ctx context.Context, w *phoneWorld, r *report.Re
 	return last, nil
 }
 
-// publishTraffic makes the figures of a phase those of the whole result.
-func publishTraffic(r *report.Result, p report.Phase) {
-	r.ServerCPUPerMillion, r.BytesWrittenPerMessage = p.ServerCPUPerMillion, p.BytesWrittenPerMessage
-	r.DeliveriesPerSecond, r.VisitsPerSecond, r.PushesPerSecond = p.DeliveriesPerSecond, float64(p.Visits)/p.Seconds, float64(p.Pushes)/p.Seconds
-	r.ServerCores, r.ResidentBytes, r.MaxAnonymousBytes = p.ServerCores, float64(p.ResidentBytes), float64(p.MaxAnonymousBytes)
-	r.RowCacheBytes = p.RowCacheBytes
-	publishLatencies(r, p)
-}
-
 // ramp runs one phase for each rate, and returns the last.
-func (p *Phones) ramp(ctx context.Context, w *phoneWorld, r *report.Result, name, chats string) (last report.Phase, err error) {
+func (p *Phones) ramp(ctx context.Context, w *phoneWorld, r *report.Result, chats string, unsettled bool) (last report.Phase, err error) {
 	for i, rate := range p.Ramp {
-		s := PhaseSpec{Name: name, Chats: chats, Drive: w.traffic(chats, rate), Overload: p.hasRestarts(), Unsettled: i < len(p.Ramp)-1}
+		s := PhaseSpec{Name: chats, Chats: chats, Drive: w.traffic(chats, p.share(rate)), Overload: p.hasRestarts(), Unsettled: unsettled || i < len(p.Ramp)-1}
 		if chats != awayChats {
-			s.Deliveries = rate
+			s.Deliveries = p.share(rate)
 		}
 		if len(p.Ramp) > 1 {
-			s.Name = fmt.Sprintf("%s-%g", name, rate)
+			s.Name = fmt.Sprintf("%s-%g", chats, rate)
 		}
 		if last, err = p.measure(ctx, w, r, s); err != nil {
 			break
@@ -318,16 +342,18 @@ func (p *Phones) ramp(ctx context.Context, w *phoneWorld, r *report.Result, name
 // search repeats a phase at other rates, and confirms the highest that holds.
 func (p *Phones) search(ctx context.Context, w *phoneWorld, r *report.Result, first report.Phase) error {
 	latest := map[float64]report.Phase{p.Rate: first}
-	highest, err := pace.HighestConfirmed(p.Rate, first.Holds(), p.During, func(rate float64, during time.Duration) (bool, error) {
+	highest, err := pace.HighestConfirmed(p.Rate, first.Holds(r.TargetP99Ms), p.During, func(rate float64, during time.Duration) (bool, error) {
 		name := fmt.Sprintf("%s-%.0f", first.Name, rate)
 		if during != p.During {
 			name += "-confirm"
 		}
 		trial := *p
 		trial.During = during
-		phase, err := trial.measure(ctx, w, r, PhaseSpec{Name: name, Drive: w.traffic(first.Name, rate), Overload: true, Trial: true})
+		phase, err := trial.measure(ctx, w, r, PhaseSpec{
+			Name: name, Chats: first.Chats, Drive: w.traffic(first.Chats, rate), Deliveries: rate, Overload: true, Trial: true,
+		})
 		latest[rate] = phase
-		return phase.Holds(), err
+		return phase.Holds(r.TargetP99Ms), err
 	})
 	r.SetHighest(highest, latest[highest])
 	return err
@@ -356,7 +382,12 @@ func (p *Phones) measure(ctx context.Context, w *phoneWorld, r *report.Result, s
 	s.Halted = func(ctx context.Context) error {
 		pushes = w.pushes.Load()
 		// The connections must not delay the last measured messages.
-		_, err := w.wait(ctx, s.Name+", last deliveries", backlogTimeout, lastDelivered)
+		_, err := w.wait(ctx, s.Name+", last deliveries", backlogTimeout, func(st load.Status) bool {
+			if w.env.Part != nil && s.Unsettled {
+				return w.env.turnIsOver()
+			}
+			return lastDelivered(st) && (w.env.Part == nil || w.env.turnIsOver())
+		})
 		if err == nil && !s.Unsettled {
 			_, err = w.Connect(ctx, offlinePhones, Everybody)
 		}

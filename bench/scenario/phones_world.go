@@ -36,8 +36,8 @@ const (
 // phoneWorld is the users of Phones, all in one worker, and their push service.
 type phoneWorld struct {
 	*World
-	name      func(i, all int) string // of a user, if set
 	kinds     []chatKind
+	mix       mix
 	withChats int // users; further accounts only visit
 	visits    func(rate float64) float64
 
@@ -48,8 +48,7 @@ type phoneWorld struct {
 }
 
 type chatKind struct {
-	name  string
-	size  int // of a group, or 0
+	size  int // of a group, or directSize
 	flows load.Span
 	reach float64 // recipients who get a message during a phase: the connected ones, or all if there are visits
 }
@@ -65,15 +64,12 @@ func (w *phoneWorld) build(ctx context.Context, p *Phones, r *report.Result) err
 	if err != nil {
 		return err
 	}
-	if w.name == nil {
-		w.name = func(i, _ int) string { return fmt.Sprint(prefix, i) }
-	}
 	accounts := max(all.All, p.accounts)
 	if p.hasVisits() {
 		r.Sessions, r.Accounts = all.Connected, accounts
 	}
 	e.Printf("making %d users", accounts)
-	made, err := e.Node.MakeNamedUsers(ctx, func(i int) string { return w.name(i, accounts) }, accounts)
+	made, err := e.Node.MakeUsers(ctx, prefix, accounts, 1, func(int) {})
 	if err != nil {
 		return err
 	}
@@ -103,15 +99,18 @@ func (w *phoneWorld) build(ctx context.Context, p *Phones, r *report.Result) err
 
 func (w *phoneWorld) populate(p *Phones) (people.Population, error) {
 	all := people.New(p.Users, p.Offline, w.env.Seed)
-	w.withChats, w.visits = all.All, p.visits
+	w.withChats, w.visits, w.mix = all.All, p.visits, p.Mix
+	visits := p.visits(p.share(slices.Max(p.Ramp)))
 	visitors := 0 // at once, beyond the users with chats
 	if p.accounts > all.All {
-		visitors = int(2 * p.visits(slices.Max(p.Ramp)) * load.Stay.Seconds())
+		visitors = int(2 * visits * load.Stay.Seconds())
 	}
 	if n, err := w.env.workers(all.All + visitors); err != nil || n > 1 {
-		return all, fmt.Errorf("all %d users must fit into one worker: omit --workers, raise ulimit -n, or lower --users", all.All+visitors)
+		return all, fmt.Errorf("all %d users must fit into one worker: omit --workers, raise ulimit -n, lower --users, or divide the run with --part", all.All+visitors)
 	}
-	return all, nil
+	// The offline users disconnect before a phase, and each visit ends with a close.
+	closed := all.All - all.Connected + int(visits*min(time.Minute, times(p.steps(), p.Warm+p.During)).Seconds())
+	return all, w.env.checkRoom(all.All+visitors, closed)
 }
 
 // setup gives the users their chats. The groups have no ids yet.
@@ -121,7 +120,7 @@ func (w *phoneWorld) setup(p *Phones, all people.Population, made []target.User)
 		Users: appendUsers(nil, made), ReadAfter: readAfter, Unread: uint64(p.History), IdleAfter: idle,
 		Offline: load.Span{From: all.Connected, To: len(made)},
 	}
-	w.addChats(s, all, p.hasVisits())
+	w.addChats(s, all, p.groupSizes(), p.hasVisits())
 	w.devs, w.spans, w.flows = all.All, [][]load.Span{{{To: all.All}, {From: all.Connected, To: all.All}}}, [][]load.Span{{{To: len(s.Flows)}}}
 	return s
 }
@@ -134,11 +133,12 @@ func (w *phoneWorld) connectAll(ctx context.Context, run ledger.Run, s *load.Set
 	return err
 }
 
-// addChats adds every kind of chat whatever is measured, so that users always have the same rows.
-func (w *phoneWorld) addChats(s *load.Setup, all people.Population, visits bool) {
-	for _, k := range []chatKind{{name: directChats}, {name: "groups8", size: 8}, {name: "groups40", size: 40}} {
+// addChats adds direct chats and every kind of --mix whatever is measured, so that users always have the same rows.
+func (w *phoneWorld) addChats(s *load.Setup, all people.Population, sizes []int, visits bool) {
+	for _, size := range sizes {
+		k := chatKind{size: size}
 		var chats []people.Chat
-		if k.size == 0 {
+		if k.size == directSize {
 			chats = all.Direct()
 		} else {
 			chats = all.Groups(k.size)
@@ -228,11 +228,11 @@ func (w *phoneWorld) traffic(chats string, deliveries float64) (d load.Drive) {
 		d.Rate, d.ToOffline = deliveries, true
 		return d
 	}
-	kinds := slices.DeleteFunc(slices.Clone(w.kinds), func(k chatKind) bool { return chats != mixedChats && chats != k.name })
-	for _, k := range kinds {
-		rate := deliveries / float64(len(kinds)) / k.reach
-		d.Rate += rate
-		d.Parts = append(d.Parts, load.Part{Span: k.flows, Rate: rate})
+	for _, k := range w.kinds {
+		if rate := deliveries * w.mix.of(chats).share(k.size) / k.reach; rate > 0 {
+			d.Rate += rate
+			d.Parts = append(d.Parts, load.Part{Span: k.flows, Rate: rate})
+		}
 	}
 	return d
 }

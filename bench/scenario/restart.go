@@ -13,8 +13,6 @@ import (
 	"github.com/rookery-im/rookery/bench/target"
 )
 
-const restartPhase = "restart"
-
 // measureRestart continues the traffic of a quiet phase for as long as it takes to restart every node.
 func (p *Phones) measureRestart(ctx context.Context, w *phoneWorld, r *report.Result, quiet report.Phase) (report.Phase, error) {
 	chats := p.Chats[strings.LastIndex(p.Chats, ",")+1:]
@@ -35,7 +33,7 @@ func (w *World) whileRestarting(
 	defer running.Wait()
 	defer cancel()
 
-	s := PhaseSpec{Name: restartPhase, Overload: true, Most: math.MaxInt64}
+	s := PhaseSpec{Name: report.RestartPhase, Overload: true, Most: math.MaxInt64}
 	ended := make(chan error, 1)
 	s.Warmed = func(context.Context) error {
 		running.Go(func() { ended <- w.env.restartInTurn(restarting, nodes, &r.Restart) })
@@ -55,7 +53,7 @@ func (w *World) whileRestarting(
 		return phase, err
 	}
 
-	r.Restart.WorstP99Ms = w.env.timeline.worstP99(restartPhase)
+	r.Restart.WorstP99Ms = w.env.timeline.worstP99(report.RestartPhase)
 	if quiet.DeliverMs != nil && phase.DeliverMs != nil {
 		r.Restart.P50Ratio = phase.DeliverMs.P50 / quiet.DeliverMs.P50
 	}

@@ -36,6 +36,9 @@ func Cause(ctx context.Context, err error) error {
 func (e Env) Run(ctx context.Context, s Scenario) (*report.Result, error) {
 	e.Out = &lockedWriter{w: e.Out}
 	e.result, e.timeline = nil, startTimeline(e.Out, e.Lines)
+	if e.Part != nil && e.Part.Index > 1 {
+		e.unobserved = readByFirstPart
+	}
 	var r *report.Result
 	err := e.Side.meet(ctx) // setting up can take minutes, which are wasted if the other node does not start
 	if err == nil {
@@ -50,6 +53,7 @@ func (e Env) Run(ctx context.Context, s Scenario) (*report.Result, error) {
 		e.endEarly(r, err)
 	}
 	r.Timeline, r.Stops, r.Background, r.SetupMessages = seconds, e.timeline.stops, e.timeline.background, e.timeline.setup
+	r.FindBottleneck()
 	r.DropUndefined()
 	return r, err
 }
@@ -57,6 +61,7 @@ func (e Env) Run(ctx context.Context, s Scenario) (*report.Result, error) {
 // newResult starts the result of a scenario, which Run returns also after an error.
 func (e *Env) newResult(scenario string) *report.Result {
 	e.result = report.New(scenario)
+	e.result.Part = e.Part
 	return e.result
 }
 

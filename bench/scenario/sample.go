@@ -8,19 +8,24 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/bench/load"
+	"github.com/rookery-im/rookery/bench/load/latency"
 	"github.com/rookery-im/rookery/bench/machine"
 	"github.com/rookery-im/rookery/bench/report"
 	"github.com/rookery-im/rookery/bench/target"
+	"github.com/rookery-im/rookery/internal/processor"
 )
 
 // sample holds the counters of server, workers and machine at one moment.
 type sample struct {
-	at      time.Time
-	load    load.Status
-	process machine.Process
-	system  machine.System
-	metrics target.Metrics
-	series  []report.Second
+	at        time.Time
+	load      load.Status
+	process   machine.Process
+	system    machine.System
+	metrics   target.Metrics
+	nodes     []target.Reading      // of which metrics is the sum
+	generator report.GeneratorUsage // without what load has
+	waited    time.Duration         // by this process, for a core
+	series    []report.Second
 	// pause bounds the collector's longest pause so far, and exactPause is the longest that is known exactly.
 	pause, exactPause float64
 	// unknown, if set, is why the server's counters give no figure.
@@ -74,7 +79,8 @@ func (w *World) lastSample(ctx context.Context) (s sample, err error) {
 
 // look samples the server and the machine. A server that does not answer is no error.
 func (e *Env) look(ctx context.Context) (s sample, err error) {
-	s.elsewhere = !e.Node.Here
+	s.elsewhere, s.waited = !e.Node.Here, processor.Waited()
+	s.generator = report.GeneratorUsage{Name: e.generatorName(), CoreLimit: processor.Limit(), RoundTripMs: latency.Millis(e.RoundTrip)}
 	if s.unknown = e.unobserved; s.unknown == "" {
 		s.unknown = e.Node.Uncovered
 		if err = e.readServer(ctx, &s); err != nil {
@@ -85,7 +91,7 @@ func (e *Env) look(ctx context.Context) (s sample, err error) {
 		s.unknown = "a node did not answer a read of /metrics"
 	}
 	if s.unknown != "" {
-		s.process = machine.Process{}
+		s.process, s.nodes = machine.Process{}, nil
 	}
 
 	s.system, err = machine.ReadSystem()
@@ -102,9 +108,10 @@ func (e *Env) readServer(ctx context.Context, s *sample) (err error) {
 		ctx, cancel = context.WithTimeout(ctx, metricsTimeout)
 		defer cancel()
 	}
-	if s.metrics, err = e.Node.Metrics(ctx); err != nil {
+	if s.nodes, err = e.Node.ReadEach(ctx); err != nil {
 		return err
 	}
+	s.metrics = target.Sum(s.nodes)
 	s.process, err = e.Node.Process(s.metrics)
 	return err
 }
@@ -129,19 +136,30 @@ func (e *Env) vet(a, b *sample) {
 	case b.unknown != "":
 		why = b.unknown
 	case e.Node.Own():
-	case math.Abs(b.metrics[target.MetricStarted]-a.metrics[target.MetricStarted]) > startJitter:
+	case hasRestarted(a.metrics, b.metrics):
 		why = "a node has restarted"
 	case b.metrics[metricMembers] > nodes*nodes: // each node counts all
 		why = "a node has joined that --admin does not name"
-	case isForeign(b.metrics[metricSents]-a.metrics[metricSents], ours):
-		why = fmt.Sprintf("other clients send too: the server has accepted %.0f messages, %.0f of them from this run", b.metrics[metricSents]-a.metrics[metricSents], ours)
-	case isForeign(b.metrics[metricConnections], float64(b.load.Wanted)):
-		why = fmt.Sprintf("other clients are connected: the server has %.0f connections, %d of them from this run", b.metrics[metricConnections], b.load.Wanted)
+	case isForeign(b.metrics[metricSents]-a.metrics[metricSents], e.sentByAllParts(ours)):
+		why = fmt.Sprintf("other clients send too: the server has accepted %.0f messages, %.0f of them from this run", b.metrics[metricSents]-a.metrics[metricSents], ours*float64(e.parts()))
+	case isForeign(b.metrics[metricConnections], float64(b.load.Wanted*e.parts())):
+		why = fmt.Sprintf("other clients are connected: the server has %.0f connections, %d of them from this run", b.metrics[metricConnections], b.load.Wanted*e.parts())
 	}
 	if why != "" {
 		a.process, a.metrics = machine.Process{}, nil
 		b.process, b.metrics, b.unknown = machine.Process{}, nil, why
 	}
+}
+
+// sentByAllParts bounds the messages of the whole run, from those of this generator.
+func (e *Env) sentByAllParts(ours float64) float64 {
+	switch {
+	case e.Part == nil:
+		return ours
+	case ours == 0: // another part may have begun to send a moment earlier
+		return math.Inf(1)
+	}
+	return float64(e.Part.Of) * (ours + 4*math.Sqrt(ours)) // each part has its own random schedule
 }
 
 func isForeign(all, ours float64) bool { return all > ours*(1+foreignShare)+foreignSlack }

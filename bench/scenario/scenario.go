@@ -48,8 +48,6 @@ type Settings struct {
 	OwnCluster bool
 	// TLS is the default of --tls.
 	TLS bool
-	// Relay implies --self, and starts the relay of Floor instead of a node.
-	Relay bool
 	// Simulated is how many clients connect with simulated sockets.
 	Simulated int
 }
@@ -72,8 +70,7 @@ const Main = 5
 func All() []Scenario {
 	return []Scenario{
 		&Quick{}, &Peak{}, &Phones{}, &Idle{}, &Storm{},
-		&Pairs{}, &Empty{}, &Million{}, &Browsers{}, &Floor{}, &Large{}, &History{}, &Devices{}, &Offline{}, &Waiting{}, &Mixed{}, &Saturate{},
-		&Recover{}, &Join{}, &Cold{}, &Groups{}, &Media{}, &Webhooks{}, &Hostile{},
+		&Pairs{}, &Million{}, &Browsers{}, &Groups{}, &Offline{}, &Waiting{}, &Recover{}, &Join{},
 	}
 }
 

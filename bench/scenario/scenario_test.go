@@ -174,7 +174,7 @@ func TestParameters(t *testing.T) {
 			}
 		}
 	}
-	if len(names) != 24 {
+	if len(names) != 13 {
 		t.Errorf("%d scenarios: %v", len(names), names)
 	}
 }

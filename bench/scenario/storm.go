@@ -10,7 +10,7 @@ import (
 )
 
 // Storm cuts all connections at once and has all of them come back.
-type Storm struct{ Sessions int }
+type Storm struct{ sessions }
 
 // Name of the scenario.
 func (*Storm) Name() string { return "storm" }
@@ -22,20 +22,23 @@ func (*Storm) Doc() string {
 
 // Flags of the scenario.
 func (s *Storm) Flags(fs *flag.FlagSet) {
-	fs.IntVar(&s.Sessions, "sessions", 19_000, "connections, one per user, capped by the descriptor limit")
+	fs.IntVar(&s.Sessions, "sessions", 19_000, "connections, one per user")
 }
 
 // Validate reports every invalid parameter.
 func (s *Storm) Validate() error {
 	var f faults
-	f.check(s.Sessions >= 2, "sessions: %d must be at least 2", s.Sessions)
+	f.even("sessions", s.Sessions)
 	return f.err()
 }
 
 // Run measures once.
 func (s *Storm) Run(ctx context.Context, env *Env) (_ *report.Result, err error) {
 	r := env.newResult(s.Name())
-	n := env.sessionsWithin(r, s.Sessions)
+	n := s.Sessions
+	if err := errors.Join(env.checkSeesAllParts(), env.checkRoom(n+probes, n)); err != nil {
+		return nil, err
+	}
 	w, err := env.Build(ctx, Sockets, Cohort{Users: n, Devices: 1, Pattern: Both})
 	if err != nil {
 		return nil, err
@@ -46,6 +49,9 @@ func (s *Storm) Run(ctx context.Context, env *Env) (_ *report.Result, err error)
 	}
 	// Give every user a used mailbox and acks to store.
 	if _, err := w.oneToEach(ctx, 0, n); err != nil {
+		return nil, err
+	}
+	if err := env.awaitTurn(ctx, "storm", 0); err != nil {
 		return nil, err
 	}
 	before, err := w.fleet.Status(ctx)
@@ -73,6 +79,9 @@ func (s *Storm) Run(ctx context.Context, env *Env) (_ *report.Result, err error)
 	}
 	if again := after.Retries - before.Retries; again > 0 {
 		r.Note("%d connections were retried", again)
+	}
+	if err := env.awaitAllParts(ctx, s.total()); err != nil {
+		return nil, err
 	}
 	each, err := w.oneToEach(ctx, 0, n)
 	if err != nil {

@@ -89,10 +89,11 @@ func (w *World) Do(ctx context.Context, t Task) (report.Phase, error) {
 		return p, err
 	}
 	r := load.Merge(replies)
-	latencies(&p, r)
+	h := histograms(&p, r)
 	if st.LastDrained > before.load.LastDrained {
-		p.HelloMs = r.Hello.Quantiles()
+		h[report.Hello] = r.Hello
 	}
+	w.env.setLatencies(&p, h)
 	w.env.Printf("%s: %.2f s, %d messages", t.Name, p.Seconds, p.Messages)
 	return p, nil
 }

@@ -63,6 +63,8 @@ type About struct {
 	Listen          string          `json:"listen"`
 	Registration    string          `json:"registration"`
 	CheckpointEvery string          `json:"checkpointEvery"`
+	Connections     int             `json:"connections"` // the most that it accepts
+	ShardLoops      int             `json:"shardLoops"`
 	Rates           map[string]Rate `json:"rates"`
 }
 
@@ -122,6 +124,10 @@ func (a *Admin) do(ctx context.Context, method, path string, body, into any) err
 	if resp.StatusCode >= 300 {
 		return &StatusError{resp.StatusCode, fmt.Sprintf("%s %s: %d %.300s", method, path, resp.StatusCode, printable(data))}
 	}
+	if header, ok := into.(*http.Header); ok {
+		*header = resp.Header
+		return nil
+	}
 	if raw, ok := into.(*[]byte); ok {
 		*raw = data
 		return nil
@@ -141,11 +147,19 @@ func (a *Admin) About(ctx context.Context) (about About, err error) {
 	return about, err
 }
 
-// Invite returns the code of a new invitation.
-func (a *Admin) Invite(ctx context.Context) (string, error) {
-	var made struct{ Code string }
-	err := a.do(ctx, http.MethodPost, "/v1/invites", nil, &made)
-	return made.Code, err
+// ClockSkew returns how far the node's clock is at least from this machine's, give or take half a second.
+func (a *Admin) ClockSkew(ctx context.Context) (time.Duration, error) {
+	var header http.Header
+	asked := time.Now()
+	if err := a.do(ctx, http.MethodGet, "/v1/about", nil, &header); err != nil {
+		return 0, err
+	}
+	theirs, err := http.ParseTime(header.Get("Date"))
+	if err != nil {
+		return 0, fmt.Errorf("target: the node's time: %w", err)
+	}
+	theirs = theirs.Add(time.Second / 2) // the header is rounded down
+	return max(0, asked.Sub(theirs), time.Until(theirs)), nil
 }
 
 // Ready reports whether the node serves; the error says why not.

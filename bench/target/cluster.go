@@ -19,6 +19,7 @@ const replicatedTimeout = 2 * time.Minute
 
 // Placement is where a cluster's replicas are, according to its status.
 type Placement struct {
+	Cluster         string      `json:"cluster"`
 	FullyReplicated bool        `json:"fullyReplicated"`
 	Members         []Member    `json:"members"`
 	Groups          []RaftGroup `json:"groups"`
@@ -160,18 +161,30 @@ func (n *Node) Addresses() []endpoint.Endpoint {
 	return all
 }
 
-// Metrics returns the metrics of all nodes: sums, except for quantiles, where it takes the highest.
-func (n *Node) Metrics(ctx context.Context) (Metrics, error) {
-	sum, err := n.Admin.Metrics(ctx)
-	if err != nil {
-		return nil, err
-	}
-	for _, other := range n.Others {
-		m, err := other.Metrics(ctx)
+// Reading is the metrics of one node at one time.
+type Reading struct {
+	Node    *Node
+	At      time.Time
+	Metrics Metrics
+}
+
+// ReadEach returns the metrics of each node.
+func (n *Node) ReadEach(ctx context.Context) (all []Reading, err error) {
+	for _, node := range n.All() {
+		m, err := node.Admin.Metrics(ctx)
 		if err != nil {
 			return nil, err
 		}
-		for name, v := range m {
+		all = append(all, Reading{node, time.Now(), m})
+	}
+	return all, nil
+}
+
+// Sum adds up the metrics of several nodes. Of quantiles, it takes the highest.
+func Sum(all []Reading) Metrics {
+	sum := Metrics{}
+	for _, r := range all {
+		for name, v := range r.Metrics {
 			if strings.Contains(name, "{quantile=") {
 				sum[name] = max(sum[name], v)
 			} else {
@@ -179,7 +192,16 @@ func (n *Node) Metrics(ctx context.Context) (Metrics, error) {
 			}
 		}
 	}
-	return sum, nil
+	return sum
+}
+
+// Metrics returns the Sum of all nodes.
+func (n *Node) Metrics(ctx context.Context) (Metrics, error) {
+	all, err := n.ReadEach(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return Sum(all), nil
 }
 
 // processes of all nodes together, on this machine.

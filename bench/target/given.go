@@ -37,9 +37,15 @@ func Given(ctx context.Context, admins []string, credentials adminkey.Files, pid
 	if err != nil {
 		return nil, err
 	}
+	first.Cluster = cluster.Cluster
 	for i, n := range all {
-		if i > 0 && !slices.ContainsFunc(cluster.Members, func(m Member) bool { return m.Node == n.About.Node }) {
+		switch at := slices.IndexFunc(cluster.Members, func(m Member) bool { return m.Node == n.About.Node }); {
+		case at >= 0:
+			n.name = fmt.Sprintf("node %d", cluster.Members[at].Number) // as in rookery ctl status
+		case i > 0:
 			return nil, fmt.Errorf("--admin %s: the node is not in the cluster of %s", admins[i], admins[0])
+		default:
+			n.name = "the node"
 		}
 	}
 	if len(cluster.Members) > len(all) {
@@ -76,7 +82,7 @@ func isLocal(pid int, m Metrics) bool {
 // The node's metrics about its own process.
 const (
 	MetricStarted  = "process_start_time_seconds"
-	metricCPU      = "process_cpu_seconds_total"
+	MetricCPU      = "process_cpu_seconds_total"
 	metricResident = "process_resident_memory_bytes"
 )
 
@@ -89,5 +95,5 @@ func (n *Node) Process(m Metrics) (machine.Process, error) {
 			return p, err
 		}
 	}
-	return machine.Process{CPU: time.Duration(m[metricCPU] * float64(time.Second)), Resident: int64(m[metricResident])}, nil
+	return machine.Process{CPU: time.Duration(m[MetricCPU] * float64(time.Second)), Resident: int64(m[metricResident])}, nil
 }

@@ -26,6 +26,8 @@ type Node struct {
 	About About
 	// Endpoints are where clients connect. The first worked when the run began.
 	Endpoints []endpoint.Endpoint
+	// Cluster is the id of a cluster that was running already.
+	Cluster string
 	// Uncovered, if set, says why Metrics and Process do not cover all nodes of the cluster.
 	Uncovered string
 	// Lifted describes the limits disabled on our own node; Set describes its other settings.
@@ -37,6 +39,7 @@ type Node struct {
 	// Others are the other nodes of the cluster. Metrics and Process then cover all nodes together.
 	Others []*Node
 
+	name string // unless it is our own
 	own  *own
 	rest *http.Client // of the first endpoint
 }
@@ -204,20 +207,11 @@ func (n *Node) as(token string) *Admin {
 func (n *Node) Own() bool { return n.own != nil }
 
 // Name says which of our own nodes this is, such as "node 2".
-func (n *Node) Name() string { return n.own.name }
-
-// AddFlags adds flags of serve for the next Start of a node of our own.
-func (n *Node) AddFlags(flags ...string) {
-	n.own.args = append(n.own.args, flags...)
-	n.Set = append(n.Set, flags...)
-}
-
-// SetFlag is AddFlags for one flag, whose earlier values it replaces.
-func (n *Node) SetFlag(name, value string) {
-	prefix := "--" + name + "="
-	earlier := func(flag string) bool { return strings.HasPrefix(flag, prefix) }
-	n.own.args, n.Set = slices.DeleteFunc(n.own.args, earlier), slices.DeleteFunc(n.Set, earlier)
-	n.AddFlags(prefix + value)
+func (n *Node) Name() string {
+	if n.own == nil {
+		return n.name
+	}
+	return n.own.name
 }
 
 // Reset kills a node of our own, and starts it with an empty data directory.

@@ -53,9 +53,7 @@ func benchRun(t *testing.T, args ...string) (*report.Result, string) {
 	}
 	dir := t.TempDir()
 	result := filepath.Join(dir, "result.json")
-	if args[0] != "floor" { // it has no node
-		args = append(args, "--self", "--serve-flag", "--shards=4")
-	}
+	args = append(args, "--self", "--serve-flag", "--shards=4")
 	args = append(append([]string{"bench"}, args...), "--dir", dir, "--allow-tmpfs", "--disk-probe", "50ms", "--json", result, "--html", filepath.Join(dir, "page.html"))
 	var out bytes.Buffer
 	// A file, not a buffer: workers write to it beside us.
@@ -116,29 +114,6 @@ func TestBenchPairs(t *testing.T) {
 	}
 }
 
-// A short run of media has every phase, and compares the node with both baselines.
-func TestBenchMedia(t *testing.T) {
-	t.Parallel()
-	r, _ := benchRun(t, "media", "--users", "10", "--rate", "200", "--transfers", "8", "--warm", "0s", "--during", "50ms", "--ack-each")
-	if len(r.Phases) != 6 || r.Tally.Delivered == 0 {
-		t.Errorf("%d phases, and the account is %+v", len(r.Phases), r.Tally)
-	}
-	for _, got := range []report.Throughput{r.Download, r.Upload} {
-		if got.Rate <= 0 || got.Baseline <= 0 || got.Share != got.Rate/got.Baseline {
-			t.Errorf("got %+v", got)
-		}
-	}
-}
-
-// A short run of webhooks has every phase, and its receiver gets events.
-func TestBenchWebhooks(t *testing.T) {
-	t.Parallel()
-	r, _ := benchRun(t, "webhooks", "--users", "10", "--rate", "400", "--warm", "0s", "--during", "100ms", "--ack-each")
-	if len(r.Phases) != 4 || r.EventsPerSecond <= 0 || r.DeadMemoryRatio <= 0 {
-		t.Errorf("%d phases, %v events a second, memory ratio %v", len(r.Phases), r.EventsPerSecond, r.DeadMemoryRatio)
-	}
-}
-
 // Two processes generate the load, and the node is killed in between: all that
 // was stored is there.
 func TestBenchKill(t *testing.T) {
@@ -178,32 +153,6 @@ func TestBenchIdleOnSimulatedSockets(t *testing.T) {
 	}
 }
 
-// The mixed scenario loses nothing while clients reconnect.
-func TestBenchMixed(t *testing.T) {
-	t.Parallel()
-	r, _ := benchRun(t, "mixed", "--users", "40", "--rate", "400", "--warm", "200ms", "--during", "1s", "--checkpoints", "0", "--restart", "30")
-	if r.Tally.Sent < 50 || r.Tally.Delivered != r.Tally.Sent {
-		t.Errorf("got %+v", r.Tally)
-	}
-}
-
-// The cold round activates every recipient, and the hot round activates none.
-func TestBenchCold(t *testing.T) {
-	t.Parallel()
-	r, _ := benchRun(t, "cold", "--users", "500", "--rate", "2000", "--ack-delay", "5ms", "--checkpoint-every", "300ms", "--serve-flag", "--hibernate-after=2s")
-	if n := r.Tally; n.Sent != 1500 || n.Delivered != 1500 || n.Receipted != 1500 {
-		t.Errorf("the account: %+v", n)
-	}
-	cold, hot := r.Phases[0], r.Phases[1]
-	stayedAwake := cold.Seconds+hot.Seconds < 2 // on a busy machine, the recipients hibernate again
-	if cold.Messages != 500 || hot.Messages != 500 || cold.Activations < 500 || stayedAwake && hot.Activations >= cold.Activations {
-		t.Errorf("cold: %+v\nhot: %+v", cold, hot)
-	}
-	if r.ColdCPUMicros == 0 || r.ColdExtraMicros != r.ColdCPUMicros-r.HotCPUMicros {
-		t.Errorf("figures are missing: %+v", r)
-	}
-}
-
 // Every member gets every message, whether it was active, hibernating or offline, and so does every subscriber.
 func TestBenchGroups(t *testing.T) {
 	t.Parallel()
@@ -233,43 +182,15 @@ func TestBenchPhones(t *testing.T) {
 	}
 }
 
-// Resident users have the node's own timers, and the devices of phones and of its floor can use TLS.
+// Resident users have the node's own timers, and their devices can use TLS.
 func TestBenchResidentPhonesWithTLS(t *testing.T) {
 	t.Parallel()
 	r, _ := benchRun(t, "phones", "--resident", "--tls", "--users", "40", "--chats", "direct", "--rate", "200", "--warm", "0s", "--during", "300ms", "--search=false")
 	if r.Population != "resident" || r.Node.CheckpointEvery != "1m0s" || strings.Contains(strings.Join(r.Node.Set, " "), "hibernate") {
 		t.Errorf("%s users on %+v", r.Population, r.Node)
 	}
-	if !r.TLS || len(r.Phases) != 2 || r.Phases[1].Name != "floor" {
+	if !r.TLS || len(r.Phases) != 1 {
 		t.Errorf("TLS %v, with the phases %+v", r.TLS, r.Phases)
-	}
-}
-
-// The relay syncs, and gets every message and receipt through, to the offline users too.
-func TestBenchFloor(t *testing.T) {
-	t.Parallel()
-	r, _ := benchRun(t, "floor", "--users", "40", "--offline", "0.3", "--rate", "600", "--warm", "0s", "--during", "500ms")
-	if n := r.Tally; n.Sent == 0 || n.Delivered != n.Sent || n.Receipted != n.Sent || len(r.Problems) > 0 {
-		t.Errorf("the account: %+v, %v", n, r.Problems)
-	}
-	if p := r.Phases[0]; p.Messages > 50 && (p.Syncs == 0 || r.Floor.DeliverP99Ms == 0) {
-		t.Errorf("%v syncs, %+v", p.Syncs, r.Floor)
-	}
-}
-
-// Phones measures the floor at the rate of its own direct chats, unless it is told not to.
-func TestBenchPhonesAgainstTheFloor(t *testing.T) {
-	t.Parallel()
-	args := []string{"phones", "--users", "40", "--history", "0", "--chats", "direct", "--rate", "600", "--warm", "0s", "--during", "500ms", "--search=false"}
-	r, _ := benchRun(t, args...)
-	if len(r.Phases) != 2 || r.Phases[1].Name != "floor" || r.Phases[1].Offered != r.Phases[0].Offered {
-		t.Fatalf("the phases: %+v", r.Phases)
-	}
-	if r.Floor.Micros > 0 && r.FloorRatio != r.Direct.Micros/r.Floor.Micros {
-		t.Errorf("%+v is not %v times %+v", r.Direct, r.FloorRatio, r.Floor)
-	}
-	if r, _ = benchRun(t, append(args, "--floor=false")...); len(r.Phases) != 1 {
-		t.Errorf("the phases: %+v", r.Phases)
 	}
 }
 
@@ -277,7 +198,7 @@ func TestBenchPhonesAgainstTheFloor(t *testing.T) {
 func TestBenchPhonesMarksMisleadingFigures(t *testing.T) {
 	t.Parallel()
 	r, _ := benchRun(t, "phones", "--users", "40", "--history", "0", "--chats", "direct", "--rate", "0.001", "--warm", "0s", "--during", "100ms",
-		"--search=false", "--floor=false", "--resident", "--serve-flag", "--hibernate-after=1s")
+		"--search=false", "--resident", "--serve-flag", "--hibernate-after=1s")
 	if said := strings.Join(r.Invalid, "; "); r.Valid || !strings.Contains(said, "no delivery") {
 		t.Errorf("a phase without a delivery is invalid for %q", said)
 	}
@@ -306,8 +227,7 @@ func TestBenchCalls(t *testing.T) {
 		{[]string{"pairs", "--self", "--dir", t.TempDir(), "--users", "3"}, 2, "even"},
 		{[]string{"pairs", "--admin", filepath.Join(t.TempDir(), "nobody.sock")}, 1, "nobody.sock"},
 		{[]string{"phones", "--self", "--resident", "--hibernate-after", "5s"}, 2, "cannot be combined"},
-		{[]string{"floor", "--nodes", "3"}, 2, "measures no node"},
-		{[]string{"floor", "--runs", "0", "--json", filepath.Join(t.TempDir(), "absent", "result.json")}, 2, "json: the folder"},
+		{[]string{"pairs", "--runs", "0", "--json", filepath.Join(t.TempDir(), "absent", "result.json")}, 2, "json: the folder"},
 		{[]string{"compare", empty, empty}, 1, "names no scenario"},
 		{[]string{"pairs", "--require", "deliverMs.p98<1"}, 2, "no figure deliverMs.p98"},
 		{[]string{"pairs", "--addr", "localhost"}, 2, "HOST:PORT"},
@@ -318,7 +238,6 @@ func TestBenchCalls(t *testing.T) {
 		{[]string{"browsers", "--sessions", "1", "--nodes", "3", "--kill-one", "--restart-one"}, 2, "kill-one: cannot be combined"},
 		{[]string{"peak", "--accounts", "100"}, 2, "accounts: 100"},
 		{[]string{"pairs", "--self", "--delete-users"}, 2, "cannot be combined"},
-		{[]string{"relay"}, 2, "bench floor"},
 		{nil, 0, ""},
 		{[]string{"pairs", "--help"}, 0, "window"},
 	} {
@@ -352,20 +271,6 @@ func TestBenchChoosesItsNodesAddresses(t *testing.T) {
 	}
 }
 
-// Nodes without clients still report CPU and memory.
-func TestBenchEmpty(t *testing.T) {
-	t.Parallel()
-	nodes := "1"
-	if os.Getenv("ROOKERY_TORTURE") == "1" {
-		nodes = "3"
-	}
-	r, progress := benchRun(t, "empty", "--nodes", nodes, "--warm", "0s", "--during", "1s")
-	// One idle node may use less than a clock tick of CPU in a second.
-	if len(r.Phases) != 1 || r.Phases[0].ResidentBytes == 0 || nodes != "1" && r.Phases[0].ServerCores == 0 {
-		t.Errorf("got %+v\n%s", r.Phases, progress)
-	}
-}
-
 // Every message of a load on three nodes is accounted for.
 func TestBenchCluster(t *testing.T) {
 	t.Parallel()
@@ -375,17 +280,5 @@ func TestBenchCluster(t *testing.T) {
 	}
 	if !slices.Contains(r.Node.Set, "3 nodes") || r.Node.Replicas != 3 || r.Node.History {
 		t.Errorf("the report does not mention three nodes: %+v", r.Node)
-	}
-}
-
-// An attacker and its control, each a process, against a node with its limits.
-func TestBenchHostile(t *testing.T) {
-	t.Parallel()
-	r, _ := benchRun(t, "hostile", "--users", "20", "--rate", "200", "--attack", "logins", "--attackers", "2", "--rounds", "1", "--settle", "100ms", "--warm", "0", "--during", "500ms")
-	if len(r.Attacks) != 1 || len(r.Phases) != 2 || len(r.Node.Lifted) != 0 {
-		t.Fatalf("%+v", r)
-	}
-	if a := r.Attacks[0]; a.P50.Factor == 0 || a.WelcomeP50.Factor == 0 || a.ShutOut == a.Came || a.Score == "" {
-		t.Errorf("%+v", a)
 	}
 }

@@ -42,7 +42,7 @@ func commandsPage(t *testing.T) string {
 			_, flags, _ := strings.Cut(refusal, "\n\n")
 			page += "\n`rookery ctl backup` also takes these flags:\n" + block(flags)
 		case c.name == "bench":
-			page += scenarioFlags(t)
+			page += scenarioFlags(t) + "\n### rookery bench merge\n" + block(helpOf(t, "bench", "merge"))
 		}
 	}
 	return page

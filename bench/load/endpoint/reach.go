@@ -129,3 +129,20 @@ func (e Endpoint) speaksTLS(ctx context.Context) bool {
 	var untrusted *tls.CertificateVerificationError
 	return err == nil || errors.As(err, &untrusted)
 }
+
+// RoundTrip returns the shortest of a few TCP handshakes, or 0 if none succeeds.
+func (e Endpoint) RoundTrip(ctx context.Context) (shortest time.Duration) {
+	dialer := net.Dialer{Timeout: tryTimeout}
+	for range 3 {
+		began := time.Now()
+		conn, err := dialer.DialContext(ctx, "tcp", e.IP.String())
+		if err != nil {
+			break
+		}
+		if took := time.Since(began); shortest == 0 || took < shortest {
+			shortest = took
+		}
+		_ = conn.Close() // nothing was written
+	}
+	return shortest
+}

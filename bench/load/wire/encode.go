@@ -15,7 +15,6 @@ const (
 	frameSend      = 3
 	frameAck       = 4
 	frameRead      = 5
-	frameTyping    = 6
 	frameWatch     = 7
 	framePing      = 10
 	frameSubscribe = 11
@@ -34,9 +33,6 @@ const (
 
 	readConversation = 1
 	readOrder        = 2
-
-	typingConversation = 1
-	typingOn           = 2
 
 	watchUsers = 1
 
@@ -137,16 +133,6 @@ func AppendRead(dst []byte, with string, order uint64) []byte {
 	dst = protowire.AppendVarint(dst, uint64(conv))
 	dst = appendConversation(dst, with)
 	return appendVarint(dst, readOrder, order)
-}
-
-// AppendTyping appends a typing that is on.
-func AppendTyping(dst []byte, user string) []byte {
-	conv := sizeBytes(len(user))
-	dst = appendHead(dst, frameTyping, sizeBytes(conv)+sizeVarint(1))
-	dst = appendTag(dst, typingConversation, protowire.BytesType)
-	dst = protowire.AppendVarint(dst, uint64(conv))
-	dst = appendString(dst, conversationUser, user)
-	return appendVarint(dst, typingOn, 1)
 }
 
 // AppendWatch appends a watch of one user.

@@ -33,7 +33,6 @@ func TestFramesWritten(t *testing.T) {
 		{"send without push", AppendSendWithoutPush(nil, []byte("id"), "bob", []byte("x")), &clientpb.ClientFrame{Body: &clientpb.ClientFrame_Send{Send: &clientpb.Send{Id: "id", To: user("bob"), Kind: clientpb.Kind_TEXT, Payload: []byte("x"), Push: clientpb.Send_NONE}}}},
 		{"ack", AppendAck(nil, 1<<60), &clientpb.ClientFrame{Body: &clientpb.ClientFrame_Ack{Ack: &clientpb.Ack{Seq: 1 << 60}}}},
 		{"read", AppendRead(nil, "bob", 7), &clientpb.ClientFrame{Body: &clientpb.ClientFrame_Read{Read: &clientpb.Read{Conversation: user("bob"), Order: 7}}}},
-		{"typing", AppendTyping(nil, "bob"), &clientpb.ClientFrame{Body: &clientpb.ClientFrame_Typing{Typing: &clientpb.Typing{Conversation: user("bob"), On: true}}}},
 		{"watch", AppendWatch(nil, "bob"), &clientpb.ClientFrame{Body: &clientpb.ClientFrame_Watch{Watch: &clientpb.Watch{Users: []string{"bob"}}}}},
 		{"subscribe", AppendSubscribe(nil, "g_1", 300), &clientpb.ClientFrame{Body: &clientpb.ClientFrame_Subscribe{Subscribe: &clientpb.Subscribe{Group: "g_1", After: 300}}}},
 		{"ping", AppendPing(nil, 1<<31), &clientpb.ClientFrame{Ref: 1 << 31, Body: &clientpb.ClientFrame_Ping{Ping: &clientpb.Ping{}}}},

@@ -1,0 +1,127 @@
+package bench
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"net"
+	"net/netip"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/rookery-im/rookery/bench/report"
+	"github.com/rookery-im/rookery/bench/scenario"
+	"github.com/rookery-im/rookery/bench/target"
+)
+
+const (
+	// jobIndexVariable numbers the pods of a Kubernetes indexed Job, from 0.
+	jobIndexVariable = "JOB_COMPLETION_INDEX"
+	startWithin      = 24 * time.Hour
+	// clockSkewMax allows for a node's Date header, which has whole seconds.
+	clockSkewMax = 1500 * time.Millisecond
+)
+
+// partFlags adds the flags with which several generators make one run.
+func (o *options) partFlags(fs *flag.FlagSet) {
+	fs.Func("part", "this generator's `share` of the run, such as 2/4; sizes and rates are those of all parts. auto/4 takes the index of a Kubernetes Job's pod", o.setPart)
+	fs.Func("start-at", "with --part: the `time` at which all parts begin their load, such as 2030-01-31T12:00:00Z", func(text string) (err error) {
+		if o.startAt, err = time.Parse(time.RFC3339, text); err != nil {
+			return errors.New("write a time in RFC 3339, such as " + time.Now().UTC().Add(5*time.Minute).Format(time.RFC3339))
+		}
+		return nil
+	})
+	fs.Func("source-addresses", "the local IP `addresses` from which devices connect, separated by commas; each has its own range of ports", o.setSources)
+}
+
+func (o *options) setPart(text string) error {
+	indexText, ofText, _ := strings.Cut(text, "/")
+	index, _ := strconv.Atoi(indexText) // 0 is refused below
+	of, _ := strconv.Atoi(ofText)
+	if indexText == "auto" {
+		pod, err := strconv.Atoi(os.Getenv(jobIndexVariable))
+		if err != nil {
+			return fmt.Errorf("auto needs %s, which an indexed Job sets", jobIndexVariable)
+		}
+		index = pod + 1
+	}
+	if index < 1 || index > of || of > report.PartsMax {
+		return fmt.Errorf("write this part's number from 1, and the number of parts up to %d, as in --part 2/4", report.PartsMax)
+	}
+	o.part = &report.Part{Index: index, Of: of}
+	return nil
+}
+
+func (o *options) setSources(list string) error {
+	o.sources = nil
+	items := splitList(list)
+	if len(items) == 0 || len(items) > addressesMax {
+		return fmt.Errorf("give from 1 to %d addresses", addressesMax)
+	}
+	for _, text := range items {
+		ip, err := netip.ParseAddr(text)
+		if ip = ip.Unmap(); err != nil || !ip.IsGlobalUnicast() && !ip.IsLoopback() {
+			return fmt.Errorf("%q is not a unicast IP address", text)
+		}
+		if slices.Contains(o.sources, ip) {
+			return fmt.Errorf("%s is repeated", ip)
+		}
+		socket, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(netip.AddrPortFrom(ip, 0)))
+		if err != nil {
+			return fmt.Errorf("%s is no address of this machine: %w", ip, err)
+		}
+		_ = socket.Close() // it was only bound
+		o.sources = append(o.sources, ip)
+	}
+	return nil
+}
+
+// divide reduces a valid scenario to this generator's part, if there are parts.
+func (o *options) divide(s scenario.Scenario) error {
+	switch {
+	case o.part == nil && o.startAt.IsZero():
+		return nil
+	case o.part == nil:
+		return errors.New("start-at: requires --part")
+	case o.startAt.IsZero():
+		return errors.New("part: requires --start-at, with the same time for all parts")
+	case time.Until(o.startAt) > startWithin:
+		return fmt.Errorf("start-at: it must be within %.0f hours", startWithin.Hours())
+	case o.self:
+		return errors.New("part: cannot be combined with --self, because all parts load the same running nodes")
+	case o.runs > 1:
+		return errors.New("part: cannot be combined with --runs")
+	}
+	o.part.StartAt = o.startAt.UTC()
+	o.probe = 0                          // it would measure the other parts
+	o.seed += uint64(o.part.Index) << 32 // or all parts would send at the same moments
+	s.(scenario.Divisible).Divide(*o.part)
+	if err := s.Validate(); err != nil {
+		return fmt.Errorf("the share of %s is too small: %w", o.part, err)
+	}
+	return nil
+}
+
+// checkNetwork refuses sources that cannot reach the nodes, and a part whose clock would start it at another time than the others.
+func (o *options) checkNetwork(ctx context.Context, n *target.Node) error {
+	for _, to := range n.Addresses() {
+		for _, from := range o.sources {
+			if ip := to.IP.Addr(); from.Is4() != ip.Is4() || from.IsLoopback() && !ip.IsLoopback() {
+				return fmt.Errorf("--source-addresses: %s cannot connect to %s", from, ip)
+			}
+		}
+	}
+	if o.part == nil {
+		return nil
+	}
+	o.part.Cluster = n.Cluster
+	skew, err := n.ClockSkew(ctx)
+	if skew > clockSkewMax {
+		return fmt.Errorf("this machine's clock is about %.0f s from that of %s, so the parts would not start together; synchronize the clocks", skew.Seconds(), n.Name())
+	}
+	return err
+}

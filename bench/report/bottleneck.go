@@ -1,0 +1,196 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+)
+
+// NodeUsage is what one node has used in a phase. Shares are of the phase's time, from 0 to 1.
+type NodeUsage struct {
+	Node      string  `json:"node"`
+	Cores     float64 `json:"cores"`
+	CoreLimit float64 `json:"coreLimit"` // 0 if the node does not report it
+	// CoreWait is the mean number of its threads that were waiting for a core.
+	CoreWait float64 `json:"coreWait"`
+	// LoopBusy is the share of the busiest event loop. It includes LoopSyncing, in which a loop synced the log itself.
+	LoopBusy    float64 `json:"loopBusy"`
+	LoopSyncing float64 `json:"loopSyncing"`
+	// LogSyncing is the share in which a sync of the log was running, and SyncMs the mean time of one.
+	LogSyncing float64 `json:"logSyncing"`
+	SyncMs     float64 `json:"syncMs"`
+	// RoundTripsMs are those to the other nodes, by their names.
+	RoundTripsMs map[string]float64 `json:"roundTripsMs,omitempty"`
+}
+
+// GeneratorUsage is the same for one load generator.
+type GeneratorUsage struct {
+	Name        string  `json:"name"`
+	Cores       float64 `json:"cores"`
+	CoreLimit   float64 `json:"coreLimit"`
+	CoreWait    float64 `json:"coreWait"` // of its main process, without further workers
+	LoopBusy    float64 `json:"loopBusy"`
+	RoundTripMs float64 `json:"roundTripMs,omitempty"` // to the first address, before the run
+}
+
+// The values of Bottleneck.Resource.
+const (
+	ResourceGenerator = "generator"
+	ResourceCPU       = "cpu"
+	ResourceLoop      = "loop"
+	ResourceLinks     = "links"
+	ResourceDisk      = "disk"
+)
+
+// Bottleneck is the resource that was closest to its limit. If that is unknown, only Sentence is set.
+type Bottleneck struct {
+	Node      string  `json:"node,omitempty"` // or the generator
+	Resource  string  `json:"resource,omitempty"`
+	Share     float64 `json:"share,omitempty"` // of the limit
+	NearLimit bool    `json:"nearLimit"`
+	Phase     string  `json:"phase,omitempty"`
+	Sentence  string  `json:"sentence"`
+}
+
+const (
+	// nearLimit is the share from which a resource is a bottleneck.
+	nearLimit = 0.8
+	// starvedLoop is the wait for a core from which a busy loop lacks CPU, and has not too much work.
+	starvedLoop = 1.0 / 3
+	// roundTrips between nodes are on a delivery's path at most: to the leader and back, and to a follower and back.
+	roundTrips = 2
+)
+
+// candidate is one resource of one node or generator.
+type candidate struct {
+	node, resource  string
+	share           float64
+	subject, detail string
+}
+
+// rank orders the resources that are near their limits. A lack of CPU also lengthens the timed syncs and
+// round trips. The disk is last, because syncs are batched: they fill the time long before they limit the rate.
+func (c candidate) rank() int {
+	switch {
+	case c.share < nearLimit:
+		return 0
+	case c.resource == ResourceDisk:
+		return 1
+	case c.resource == ResourceLinks:
+		return 2
+	}
+	return 3
+}
+
+func compareCandidates(a, b candidate) int {
+	return cmp.Or(cmp.Compare(a.rank(), b.rank()), cmp.Compare(a.share, b.share))
+}
+
+func percent(share float64) string { return fmt.Sprintf("%.0f%%", 100*share) }
+
+// cpu is limited by the node's cores or quota, or by other processes that take the same cores.
+func (u NodeUsage) cpu() candidate {
+	c := candidate{node: u.Node, resource: ResourceCPU, subject: "the CPU of " + u.Node}
+	if u.CoreLimit > 0 {
+		c.share, c.detail = min(1, u.Cores/u.CoreLimit), fmt.Sprintf("it used %.2f of %s cores", u.Cores, Number(u.CoreLimit))
+	}
+	contention := min(1, u.CoreWait/max(1, u.Cores))
+	if contention >= starvedLoop && u.LoopBusy >= nearLimit {
+		contention = max(contention, u.LoopBusy)
+	}
+	if c.share < nearLimit && contention > c.share {
+		c.share, c.detail = contention, fmt.Sprintf("it got %.2f cores, and waited for %.2f more", u.Cores, u.CoreWait)
+	}
+	return c
+}
+
+// candidates charges a loop's busy time to what has caused most of it: the CPU, the disk, or the loop's own work.
+func (u NodeUsage) candidates() []candidate {
+	cpu := u.cpu()
+	loop := candidate{u.Node, ResourceLoop, u.LoopBusy, "the event loop of " + u.Node, "its busiest loop was busy for that share of the time"}
+	disk := candidate{u.Node, ResourceDisk, u.LogSyncing, "the disk of " + u.Node,
+		fmt.Sprintf("its log was syncing for %s of the time, %s ms for each sync", percent(u.LogSyncing), Number(u.SyncMs))}
+	switch {
+	case cpu.share >= nearLimit:
+		return []candidate{cpu}
+	case u.LoopSyncing > u.LoopBusy/2:
+		disk.share = max(disk.share, u.LoopBusy)
+		return []candidate{cpu, disk}
+	}
+	return []candidate{cpu, loop, disk}
+}
+
+// slowestLink returns the slowest link of the node that is farthest from the others. Both ends see a slow
+// link, so only the sum tells which node is the far one. A link's limit is the target latency.
+func slowestLink(nodes []NodeUsage, targetMs float64) (c candidate) {
+	farthest := 0.0
+	for _, u := range nodes {
+		sum, slowest, peer := 0.0, 0.0, ""
+		for name, ms := range u.RoundTripsMs {
+			if sum += ms; ms > slowest || ms == slowest && name < peer {
+				slowest, peer = ms, name
+			}
+		}
+		if sum > farthest {
+			farthest = sum
+			c = candidate{u.Node, ResourceLinks, roundTrips * slowest / targetMs, "the link from " + u.Node + " to " + peer,
+				fmt.Sprintf("a round trip takes %s ms, a delivery up to two, and the target p99 is %s ms", Number(slowest), Number(targetMs))}
+		}
+	}
+	return c
+}
+
+func (u GeneratorUsage) candidates(targetMs float64) []candidate {
+	own := candidate{u.Name, ResourceGenerator, u.LoopBusy, "the " + u.Name + " itself", "its loop was busy for that share of the time"}
+	if cpu := (NodeUsage{Cores: u.Cores, CoreLimit: u.CoreLimit, CoreWait: u.CoreWait}).cpu(); cpu.share > own.share {
+		own.share, own.detail = cpu.share, cpu.detail
+	}
+	link := candidate{u.Name, ResourceLinks, u.RoundTripMs / targetMs, "the link from the " + u.Name + " to the servers",
+		fmt.Sprintf("a round trip takes %s ms, and the target p99 is %s ms", Number(u.RoundTripMs), Number(targetMs))}
+	return []candidate{own, link}
+}
+
+// bottleneck returns that of one phase. It is pure.
+func (p *Phase) bottleneck(targetMs float64) Bottleneck {
+	all := []candidate{slowestLink(p.Nodes, targetMs)}
+	for _, u := range p.Nodes {
+		all = append(all, u.candidates()...)
+	}
+	for _, u := range p.Generators {
+		all = append(all, u.candidates(targetMs)...)
+	}
+	c := slices.MaxFunc(all, compareCandidates)
+
+	b := Bottleneck{Node: c.node, Resource: c.resource, Share: c.share, NearLimit: c.share >= nearLimit, Phase: p.Name}
+	switch {
+	case b.NearLimit:
+		b.Sentence = fmt.Sprintf("The bottleneck in %q is %s, at %s of its limit: %s.", p.Name, c.subject, percent(c.share), c.detail)
+	case len(p.Nodes) == 0:
+		return Bottleneck{Sentence: "The bottleneck is unknown: the servers' figures are missing, because " + cmp.Or(p.ServerUnknown, "a node has restarted") + "."}
+	default:
+		b.Sentence = fmt.Sprintf("Nothing is near its limit; the closest is %s, at %s in %q.", c.subject, percent(c.share), p.Name)
+	}
+	return b
+}
+
+// FindBottleneck takes the bottleneck of the lowest rate that has missed the target latency with a resource
+// near its limit, because a higher rate may exhaust others too. Without such a rate, it takes the highest share of all phases.
+func (r *Result) FindBottleneck() {
+	var chosen *Bottleneck
+	missedAt := 0.0 // deliveries a second
+	for i := range r.Phases {
+		p := &r.Phases[i]
+		if len(p.Generators) == 0 {
+			continue
+		}
+		b := p.bottleneck(r.targetMs())
+		missed := b.NearLimit && p.OfferedDeliveries > 0 && !p.Holds(r.targetMs())
+		switch {
+		case missed && (missedAt == 0 || p.OfferedDeliveries < missedAt):
+			chosen, missedAt = &b, p.OfferedDeliveries
+		case missedAt == 0 && (chosen == nil || b.Share > chosen.Share):
+			chosen = &b
+		}
+	}
+	r.Bottleneck = cmp.Or(chosen, &Bottleneck{Sentence: "The bottleneck is unknown, because no phase has lasted a second."})
+}

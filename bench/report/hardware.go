@@ -1,0 +1,56 @@
+package report
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+)
+
+// Hardware says, in lines, on which machines the generators and the nodes ran.
+func (r *Result) Hardware() (lines []string) {
+	generator := "the load generator"
+	for _, g := range r.Generators {
+		generator = r.Generators[0].Part.String()
+		lines = append(lines, fmt.Sprintf("Load generator, %s: %s", g.Part, g.Machine))
+	}
+	if len(lines) == 0 {
+		lines = append(lines, "Load generator: "+r.Machine.String())
+	}
+	if r.Node.Own || r.Node.Local {
+		return append(lines, "Nodes: on the machine of "+generator)
+	}
+	return append(lines, "Nodes: on other machines or in containers, whose hardware the bench cannot see")
+}
+
+var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
+
+// shellCommand returns a command as a POSIX shell reads it.
+func shellCommand(args []string) string {
+	words := make([]string, len(args))
+	for i, arg := range args {
+		if words[i] = arg; !plainWord.MatchString(arg) {
+			words[i] = "'" + strings.ReplaceAll(arg, "'", `'\''`) + "'"
+		}
+	}
+	return strings.Join(words, " ")
+}
+
+// nodeRows are the usage of each node in the phase of the bottleneck, below a row of headings.
+func (r *Result) nodeRows() (rows [][]string) {
+	for _, p := range r.Phases {
+		if r.Bottleneck == nil || p.Name != r.Bottleneck.Phase || len(p.Nodes) == 0 {
+			continue
+		}
+		rows = [][]string{{p.Name, "cores used", "cores available", "busiest event loop", "log syncing", "one sync", "longest round trip"}}
+		for _, u := range p.Nodes {
+			longest := 0.0
+			for _, ms := range u.RoundTripsMs {
+				longest = max(longest, ms)
+			}
+			rows = append(rows, []string{
+				u.Node, Number(u.Cores), Number(u.CoreLimit), percent(u.LoopBusy), percent(u.LogSyncing), withUnit(u.SyncMs, "ms"), withUnit(longest, "ms"),
+			})
+		}
+	}
+	return rows
+}

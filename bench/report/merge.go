@@ -1,0 +1,132 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+)
+
+// Merge makes one result of all parts of a run. Each part's users write only to each other, so the
+// tallies and the histograms add up exactly. The servers' figures are those that part 1 has read.
+func Merge(files []File) (*Result, error) {
+	parts, err := inOrder(files)
+	if err != nil {
+		return nil, err
+	}
+	r := clone(*parts[0].Result)
+	r.Part, r.Missed, r.MissedBecause, r.Met = nil, nil, nil, nil
+	r.Phases, r.Timeline = slices.Clone(r.Phases), slices.Clone(r.Timeline)
+	for _, part := range parts[1:] {
+		r.add(part.Result)
+	}
+	for _, part := range parts {
+		r.Generators = append(r.Generators, Generator{*part.Part, part.Machine, part.Command})
+	}
+	r.Invalid = byPart(parts, func(r *Result) []string { return r.Invalid })
+	r.Notes = byPart(parts, func(r *Result) []string { return r.Notes })
+	r.Problems = byPart(parts, func(r *Result) []string { return r.Problems })
+
+	for i := range r.Phases {
+		r.Phases[i].finishMerge()
+	}
+	if r.Population != "" {
+		r.SetTraffic()
+	} else if n := len(r.Phases); r.DeliverMs != nil && n > 0 {
+		r.SentMs, r.DeliverMs = r.Phases[n-1].SentMs, r.Phases[n-1].DeliverMs
+	}
+	if r.TargetP99Ms > 0 {
+		r.SetHighestStep()
+	}
+	r.FindBottleneck()
+	r.DropUndefined()
+	return &r, nil
+}
+
+// byPart labels each text with its part, unless all parts have it.
+func byPart(parts []File, texts func(*Result) []string) (all []string) {
+	for _, part := range parts {
+		for _, text := range texts(part.Result) {
+			if slices.ContainsFunc(parts, func(other File) bool { return !slices.Contains(texts(other.Result), text) }) {
+				text = fmt.Sprintf("%s: %s", part.Part, text)
+			}
+			all = appendOnce(all, text)
+		}
+	}
+	return all
+}
+
+func (r *Result) add(part *Result) {
+	r.Account(r.Tally.Plus(part.Tally))
+	r.Valid = r.Valid && part.Valid
+	r.SetupMessages += part.SetupMessages
+	r.LostConnections += part.LostConnections
+	r.Sessions += part.Sessions
+	r.Accounts += part.Accounts
+	r.RecoverSeconds, r.MaxStallMs = max(r.RecoverSeconds, part.RecoverSeconds), max(r.MaxStallMs, part.MaxStallMs)
+	for i := range r.Phases {
+		r.Phases[i].add(&part.Phases[i])
+	}
+	for i := range r.Timeline {
+		r.Timeline[i].add(part.Timeline)
+	}
+}
+
+// add includes what another part's clients saw.
+func (p *Phase) add(o *Phase) {
+	p.Messages += o.Messages
+	p.Offered += o.Offered
+	p.OfferedVisits += o.OfferedVisits
+	p.OfferedDeliveries += o.OfferedDeliveries
+	p.Woke += o.Woke
+	p.Pushes += o.Pushes
+	p.Visits += o.Visits
+	p.Heartbeats += o.Heartbeats
+	p.Refused += o.Refused
+	p.ClientCores += o.ClientCores
+	p.ClientBusy, p.SettleSeconds = max(p.ClientBusy, o.ClientBusy), max(p.SettleSeconds, o.SettleSeconds)
+	p.Generators = slices.Concat(p.Generators, o.Generators)
+	p.Histograms, p.WarmUpHistograms = p.Histograms.plus(o.Histograms), p.WarmUpHistograms.plus(o.WarmUpHistograms)
+	codes := map[string]uint64{}
+	maps.Copy(codes, p.Codes)
+	for code, n := range o.Codes {
+		codes[code] += n
+	}
+	p.Codes = codes
+
+	if p.Step {
+		p.Rate += o.Rate
+		p.DeliveriesPerSecond += o.DeliveriesPerSecond
+	} else if longest := max(p.Seconds, o.Seconds); longest > 0 { // a task lasts until its slowest part is done
+		p.DeliveriesPerSecond = (p.DeliveriesPerSecond*p.Seconds + o.DeliveriesPerSecond*o.Seconds) / longest
+		p.Seconds, p.Rate = longest, float64(p.Messages)/longest
+	}
+}
+
+func (p *Phase) finishMerge() {
+	p.SetLatencies(p.Histograms)
+	if p.WithWarmUp != nil {
+		p.WithWarmUp = p.WarmUpHistograms.Latencies()
+	}
+	p.Histograms, p.WarmUpHistograms = nil, nil
+	if p.Step && p.Rate > 0 { // only in a step has part 1 read the servers over the time of all parts' messages
+		p.ServerCPUPerMillion, p.ClientCPUPerMillion = 1e6*p.ServerCores/p.Rate, 1e6*p.ClientCores/p.Rate
+		p.BytesWrittenPerMessage = float64(p.BytesWritten) / p.Seconds / p.Rate
+	}
+}
+
+// add includes the same second of another part. A second has no histogram, so its latencies are those of the slowest part.
+func (m *Moment) add(timeline []Moment) {
+	i, _ := slices.BinarySearchFunc(timeline, m.At-0.5, func(o Moment, at float64) int { return cmp.Compare(o.At, at) })
+	if i == len(timeline) || math.Abs(timeline[i].At-m.At) > 1 {
+		return
+	}
+	o := timeline[i]
+	m.Rate += o.Rate
+	m.Deliveries += o.Deliveries
+	m.Visits += o.Visits
+	m.Errors += o.Errors
+	m.Connections += o.Connections
+	m.P50Ms, m.P99Ms = max(m.P50Ms, o.P50Ms), max(m.P99Ms, o.P99Ms)
+}

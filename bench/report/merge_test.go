@@ -1,0 +1,106 @@
+package report
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rookery-im/rookery/bench/load/latency"
+	"github.com/rookery-im/rookery/bench/load/ledger"
+)
+
+// threeParts have 100 deliveries each, in 10 s. Two of the last part's are slow, which is 2% of that part and 0.7% of the run.
+func threeParts(t *testing.T) (files []File) {
+	for i := 1; i <= 3; i++ {
+		h := latency.New()
+		for n := range 100 {
+			if i == 3 && n < 2 {
+				h.Record(time.Second)
+			} else {
+				h.Record(time.Millisecond)
+			}
+		}
+		r := New("peak")
+		r.Population, r.TargetP99Ms, r.Load = "resident", 50, map[string]string{"--rate": "30"}
+		r.Part = &Part{Index: i, Of: 3, StartAt: time.Unix(1000, 0), Cluster: "c"}
+		r.Account(ledger.Tally{Sent: 100, Accepted: 100, Delivered: 100})
+		r.Phases = []Phase{{
+			Name: "mixed", Chats: "mixed", Step: true, Seconds: 10, Messages: 100, Rate: 10, DeliveriesPerSecond: 10, OfferedDeliveries: 10,
+			Histograms: Histograms{Sent: h, Deliver: h},
+		}}
+		if i == 1 {
+			r.Phases[0].ServerCores = 0.03
+		}
+		data, err := json.Marshal(r)
+		if err == nil {
+			r, err = Parse(data)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		files = append(files, File{fmt.Sprint(i, ".json"), r})
+	}
+	return files
+}
+
+// No mean or maximum of the parts' percentiles gives those of the run, and the servers' CPU is for all parts' messages.
+func TestMergeIsExact(t *testing.T) {
+	files := threeParts(t)
+	files[1].Account(ledger.Tally{Sent: 100, Accepted: 100, Delivered: 99, Missing: 1})
+	files[2].Invalidate("late")
+	r, err := Merge([]File{files[2], files[0], files[1]})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if q := r.DeliverMs; q.Count != 300 || q.P99 != 1 || q.P999 < 1000 || r.HighestRate != 30 {
+		t.Errorf("got %+v, and the highest rate %v", q, r.HighestRate)
+	}
+	if r.Mixed.Micros != 1000 || r.ServerCPUPerMillion != 1000 || r.DeliveriesPerSecond != 30 {
+		t.Errorf("got %+v at %v a second", r.Mixed, r.DeliveriesPerSecond)
+	}
+	if r.Tally.Sent != 300 || r.Failed() == nil || r.Valid || fmt.Sprint(r.Invalid) != "[part 3/3: late]" {
+		t.Errorf("got %+v, not valid because of %q", r.Tally, r.Invalid)
+	}
+}
+
+// A merge of the wrong files would give figures of a run that never was.
+func TestMergeNamesTheWrongPart(t *testing.T) {
+	for want, spoil := range map[string]func(f []File){
+		"part 2/3 is repeated, in 2.json and 3.json\npart 3/3 is missing": func(f []File) { f[2].Part.Index = 2 },
+		"part 2/3 in 2.json is late: it was ready 7 s":                    func(f []File) { f[1].Part.LateSeconds, f[1].Part.Cluster = 7, "" },
+		"part 1/3 in 1.json is foreign to 2.json: --start-at is":          func(f []File) { f[0].Part.StartAt = time.Unix(2000, 0) },
+		"part 3/3 in 3.json is foreign to 1.json: --rate is 60, not 30":   func(f []File) { f[2].Load["--rate"] = "60" },
+		"the cluster is other, not c":                                     func(f []File) { f[2].Part.Cluster = "other" },
+		"the scenario is idle, not peak":                                  func(f []File) { f[2].Scenario = "idle" },
+		"part 3/4 in 3.json is foreign":                                   func(f []File) { f[2].Part.Of = 4 },
+		"2.json is foreign: its run had no --part":                        func(f []File) { f[1].Part = nil },
+		"3.json is foreign: its run":                                      func(f []File) { f[2].Part.Index = -1 },
+		"part 2/3 in 2.json ended early: a signal":                        func(f []File) { f[1].Incomplete = "a signal" },
+		"it has other phases":                                             func(f []File) { f[1].Phases = nil },
+	} {
+		files := threeParts(t)
+		spoil(files)
+		if _, err := Merge(files); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want %s", err, want)
+		}
+	}
+}
+
+// Behind a long round trip no rate holds, and such a run must not pass.
+func TestNoRateThatHoldsIsAMiss(t *testing.T) {
+	r := New("phones")
+	r.SetHighest(0, Phase{})
+	if r.Require(nil); !strings.Contains(r.Summary(), "missed a p99 under 100 ms") {
+		t.Errorf("got %s", r.Summary())
+	}
+}
+
+func TestSizesAreReadable(t *testing.T) {
+	for bytes, want := range map[float64]string{412: "412 bytes", 2350: "2.35 kB", 999_999: "1 MB", 1.5e9: "1.5 GB"} {
+		if got := withUnit(bytes, "B"); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}

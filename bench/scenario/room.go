@@ -1,0 +1,51 @@
+package scenario
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"os"
+
+	"github.com/rookery-im/rookery/bench/load"
+	"github.com/rookery-im/rookery/bench/machine"
+)
+
+// checkRoom refuses a run that could not have its size. This generator holds so many connections at once,
+// and closes so many within a minute, for which the kernel keeps their ports.
+func (e *Env) checkRoom(held, closed int) error {
+	_, err := e.workers(held)
+	return errors.Join(err, e.checkNodes(held*e.parts()), e.checkPorts(machine.ReadPorts(os.DirFS("/")), held, closed))
+}
+
+func (e *Env) checkNodes(held int) error {
+	room := 0
+	for _, n := range e.Node.All() {
+		if n.About.Connections == 0 || e.Node.Uncovered != "" { // the limit is unknown
+			return nil
+		}
+		room += n.About.Connections
+	}
+	if held > room {
+		return fmt.Errorf("the run needs %d connections, and the nodes accept %d: raise their ulimit -n or max-connections, or make the run smaller", held, room)
+	}
+	return nil
+}
+
+// checkPorts counts the local ports, which each pair of a source and a server's address has to itself.
+func (e *Env) checkPorts(ports machine.Ports, held, closed int) error {
+	targets := map[netip.AddrPort]bool{}
+	for _, to := range e.Node.Addresses() {
+		targets[to.IP] = true
+	}
+	first, sources := e.Node.Endpoints[0], len(e.Sources)
+	if sources == 0 && first.ManySources() {
+		sources = (held + load.PerSource - 1) / load.PerSource
+	}
+
+	needed, room := held+ports.Lingering(closed, first.IP.Addr().IsLoopback()), ports.Count*max(1, sources)*len(targets)
+	if ports.Count > 0 && needed > room {
+		return fmt.Errorf("the run needs %d local ports, of which %d are for closed connections in TIME_WAIT, and this machine has %d: "+
+			"add --source-addresses, widen net.ipv4.ip_local_port_range, or divide the run with --part", needed, needed-held, room)
+	}
+	return nil
+}
