@@ -52,7 +52,8 @@ func loadChart(r *Result) ([]chart, error) {
 		lines = append(lines, line{points: plotter.XYs{{Y: r.TargetP99Ms}, {X: p.X.Max, Y: r.TargetP99Ms}}})
 		legend = append(legend, legendEntry{"target p99", cssColour(colours()[2])})
 	}
-	p.X.Min, p.Y.Min, p.Y.Max = 0, math.Pow10(int(math.Floor(math.Log10(p.Y.Min)))), math.Pow10(int(math.Floor(math.Log10(p.Y.Max)))+1)
+	p.X.Min, p.X.Max = 0, p.X.Max*1.05 // room for the last label
+	p.Y.Min, p.Y.Max = math.Pow10(int(math.Floor(math.Log10(p.Y.Min)))), math.Pow10(int(math.Floor(math.Log10(p.Y.Max)))+1)
 	svg, err := render(p, lines, loadChartHeight)
 	if err != nil {
 		return nil, fmt.Errorf("report: chart of latency against load: %w", err)

@@ -4,7 +4,6 @@ package latency
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"time"
 
@@ -68,10 +67,6 @@ func (h *Histogram) UnmarshalJSON(data []byte) error {
 	var b []byte
 	if err := json.Unmarshal(data, &b); err != nil {
 		return fmt.Errorf("latency: decode: %w", err)
-	}
-	const header = 8 // Decode reads it unchecked
-	if len(b) < header {
-		return errors.New("latency: decode: the histogram is cut short")
 	}
 	decoded, err := hdrhistogram.Decode(b)
 	if err != nil {
