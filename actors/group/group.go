@@ -284,7 +284,7 @@ func (t *step) event(
 		Group: t.id, Order: e.GetSeq(), Time: time, By: by, Change: change,
 		Settings: settings, Members: members, Channel: t.channel != nil, Closed: t.row.GetClosed(),
 	}}
-	t.tellUnencrypted(e.GetGroupEvent())
+	t.tellUnencrypted(&t.output.Ctx, e.GetGroupEvent())
 
 	t.log.Append(&t.output, e)
 	t.past().keepEvent(e)
