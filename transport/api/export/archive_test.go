@@ -6,9 +6,11 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -37,6 +39,24 @@ func TestFaultBreaksTheArchive(t *testing.T) {
 		}
 		response.Body.Close()
 		s.Close()
+	}
+}
+
+// brokenConnection fails as net/http's response does when the client has hung up.
+type brokenConnection struct{ http.ResponseWriter }
+
+func (brokenConnection) Write([]byte) (int, error) {
+	return 0, &net.OpError{Op: "write", Net: "tcp", Addr: &net.TCPAddr{IP: net.IPv4(203, 0, 113, 7)}, Err: syscall.EPIPE}
+}
+
+// A client's address is not logged at the default level, and the error of a socket contains it.
+func TestFailedWriteLogsNoAddress(t *testing.T) {
+	var log strings.Builder
+	env := &rest.Env{Now: time.Now, Log: slog.New(slog.NewTextHandler(&log, nil))}
+	a := newArchive(&rest.Call{Env: env, W: brokenConnection{httptest.NewRecorder()}, R: httptest.NewRequest(http.MethodGet, "/", nil)})
+	a.check(zip.NewWriter(a.response).Close())
+	if got := log.String(); !strings.Contains(got, "broken pipe") || strings.Contains(got, "203.0.113.7") {
+		t.Errorf("the log has %q", got)
 	}
 }
 
