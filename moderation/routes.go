@@ -16,6 +16,8 @@ var unaudited = []string{
 	// Monitoring and load tests.
 	"GET /metrics", "GET /healthz", "GET /readyz", "GET /servingz", "POST /debug/gc",
 	"/debug/pprof/", "/debug/pprof/cmdline", "/debug/pprof/profile", "/debug/pprof/symbol", "/debug/pprof/trace",
+	// The debug archive, which must not wait for the shard of the audit log.
+	"GET /v1/debug",
 	// Reads that show no message, file or secret.
 	"GET /v1/about", "GET /v1/overview", "GET /v1/status", "GET /v1/upgrade", "GET /v1/settings", "GET /v1/keys", "GET /v1/api-keys",
 	"GET /v1/webhooks/failed", "GET /v1/audit", "GET /v1/takedowns", "GET /v1/users", "GET /v1/users/{id}",

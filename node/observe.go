@@ -18,6 +18,7 @@ func (n *Node) openObserver() error {
 		Node: n.dir.Node(), Tracer: &n.tracer, Meter: &n.actorMeter, View: n.agent.View, Stuck: n.stuck.errForOperator,
 		Shards:      ledShards{n.shardLoops, n.routing.shardOf},
 		Connections: n.loops.walkConnections,
+		Diagnostics: newCollector(n),
 		Call: func(ctx context.Context, node, path string) (io.ReadCloser, error) {
 			return n.media.CallActors(ctx, node, path) // it is opened later
 		},

@@ -1,7 +1,7 @@
 package node
 
 import (
-	"net/http"
+	"context"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -10,8 +10,8 @@ import (
 )
 
 // overview is what the operator's page polls.
-func (n *Node) overview(r *http.Request) (any, error) {
-	s, err := clusterStatus(r.Context(), n.cluster, n.loops, &n.stuck)
+func (n *Node) overview(ctx context.Context) (any, error) {
+	s, err := clusterStatus(ctx, n.cluster, n.loops, &n.stuck)
 	if err != nil {
 		return nil, err
 	}

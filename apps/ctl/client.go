@@ -106,38 +106,44 @@ func (c *call) ask(ctx context.Context, method, path string, answer any) error {
 
 // send is ask with a JSON body, unless that is nil.
 func (c *call) send(ctx context.Context, method, path string, in, answer any) error {
+	body, err := c.download(ctx, method, path, in)
+	if err != nil || answer == nil {
+		return err
+	}
+	if err := json.Unmarshal(body, answer); err != nil {
+		return fmt.Errorf("decode the response from %s: %w", c.admin, err)
+	}
+	return nil
+}
+
+// download is send without the decoding: it returns the body of the response.
+func (c *call) download(ctx context.Context, method, path string, in any) ([]byte, error) {
 	var data bytes.Buffer
 	if in != nil {
 		if err := json.NewEncoder(&data).Encode(in); err != nil {
-			return fmt.Errorf("ctl: %w", err)
+			return nil, fmt.Errorf("ctl: %w", err)
 		}
 	}
 	r, err := c.newRequest(ctx, method, path, &data)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if in != nil {
 		r.Header.Set("Content-Type", "application/json")
 	}
 	a, err := c.http.Do(r)
 	if err != nil {
-		return c.noResponse(err)
+		return nil, c.noResponse(err)
 	}
 	defer a.Body.Close()
 	if a.StatusCode/100 != 2 {
-		return c.refusal(a)
+		return nil, c.refusal(a)
 	}
 	body, err := io.ReadAll(a.Body)
 	if err != nil {
-		return fmt.Errorf("read the response from %s: %w", c.admin, err)
+		return nil, fmt.Errorf("read the response from %s: %w", c.admin, err)
 	}
-	if answer == nil {
-		return nil
-	}
-	if err := json.Unmarshal(body, answer); err != nil {
-		return fmt.Errorf("decode the response from %s: %w", c.admin, err)
-	}
-	return nil
+	return body, nil
 }
 
 // responseError is an error response of the admin API.

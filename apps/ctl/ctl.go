@@ -89,6 +89,8 @@ Commands:
   actor show ID [--json]     show where a user or group lives, what waits for it, and its last fault
   trace USER [--json]        print what happens to a user's connections and messages, without content
        [--for 1m]            for how long, 1h at most
+  debug --to FILE.zip        write one archive from all nodes for a bug report
+       [--json]              print its manifest, which lists what is missing
   group delete ID            delete a group or channel and its history permanently
        [--yes]               do not ask; a script needs it
   media delete ID            take a file down permanently, with every id of the same bytes
@@ -218,6 +220,8 @@ func run(ctx context.Context, c *call, args []string) error {
 		return c.trace(ctx, words[1:])
 	case line == "connections":
 		return c.connections(ctx)
+	case line == "debug":
+		return c.debug(ctx)
 	case line == "invite":
 		return c.invite(ctx)
 	case len(words) > 0 && words[0] == "key":

@@ -20,6 +20,9 @@ const tunnelMethod = "/rookery.peer.v1.Peer/Tunnel"
 // segmentBytes is the most that one message of a tunnel carries.
 const segmentBytes = 32<<10 - 16 // with its header it fits one of gRPC's pooled buffers
 
+// ErrNoTunnel means that a peer is unreachable, or refuses the tunnel. The error that wraps it has gRPC's details.
+var ErrNoTunnel = errors.New("peer: cannot open a tunnel")
+
 // Tunnel opens a connection to a peer, for bulk data. It has a socket of its own, so it does not
 // delay the link. The peer gives its end to Config.Tunneled. The context covers only the opening.
 //
@@ -49,7 +52,7 @@ func (l *Links) Tunnel(ctx context.Context, node string, readAhead int32) (net.C
 	stream, err := l.greetTunnel(open, client, node)
 	if err != nil {
 		end()
-		return nil, fmt.Errorf("peer: open a tunnel to %s: %w", address, errors.Join(context.Cause(ctx), err))
+		return nil, fmt.Errorf("%w to %s: %w", ErrNoTunnel, address, errors.Join(context.Cause(ctx), err))
 	}
 	near, far := net.Pipe()
 	go func() { // ends when either end closes, or the link does

@@ -105,6 +105,7 @@ var confined = []struct {
 	{"github.com/rs/cors", []string{"transport/api"}, "CORS belongs to the REST API"},
 	{"github.com/cespare/xxhash/v2", []string{"cluster/placement", "persistence"}, "identity to shard is decided in one place, checksums where bytes are written"},
 	{"github.com/prometheus/client_golang", []string{"transport", "outbound", "moderation", "actors/host", "cluster", "persistence/raftlog", "persistence/store", "internal/gauges", "node", "cmd", "e2e/costs"}, "shells count; cores return what happened"},
+	{"github.com/prometheus/common/expfmt", []string{"node/internal/diagnostics"}, "the debug archive has the metrics as a scrape would"},
 	{"github.com/prometheus/client_model", []string{"cmd", "node", "transport", "outbound", "moderation", "cluster", "persistence", "actors/host"}, "tests read what was counted"},
 	{"maunium.net/go/mautrix", []string{"client/internal/e2ee"}, "Olm and Megolm; the server handles no keys of messages"},
 	{"github.com/google/uuid", []string{"..."}, "message ids"},

@@ -30,6 +30,8 @@ type SettingTable interface {
 	SharedWith(cluster map[string]string) map[string]string
 }
 
+var errNoTable = errors.New("this node runs in a program that has not set Config.Settings (see settings.Of); ask another node")
+
 // Admin lets the operator list and change the cluster's settings.
 type Admin struct {
 	Live       *Live
@@ -44,15 +46,23 @@ func (h Admin) Handle(a *admin.API) {
 	route := func(pattern string, next admin.Handler) {
 		a.Handle(pattern, http.StatusOK, func(r *http.Request) (any, error) {
 			if h.Live.own.Settings == nil {
-				return nil, admin.WithStatus(http.StatusNotImplemented, errors.New("this node runs in a program that has not set Config.Settings (see settings.Of); ask another node"))
+				return nil, admin.WithStatus(http.StatusNotImplemented, errNoTable)
 			}
 			h.Live.Hold(r.Context())
 			return next(r)
 		})
 	}
-	route("GET /v1/settings", func(*http.Request) (any, error) { return admin.SettingList{Settings: h.list()}, nil })
+	route("GET /v1/settings", func(*http.Request) (any, error) { return h.List() })
 	route("PUT /v1/settings/{name}", h.change)
 	route("DELETE /v1/settings/{name}", h.change)
+}
+
+// List returns the node's settings, without secrets. It needs only Live and Cluster.
+func (h Admin) List() (admin.SettingList, error) {
+	if h.Live.own.Settings == nil {
+		return admin.SettingList{}, errNoTable
+	}
+	return admin.SettingList{Settings: h.list()}, nil
 }
 
 func (h Admin) list() []admin.Setting {

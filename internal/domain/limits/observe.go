@@ -33,3 +33,12 @@ const (
 	TraceLookups = 256                    // entries that one step reads for their ids
 	TraceStall   = 10 * time.Second       // a reader that takes nothing for this long ends its trace
 )
+
+// The debug archive. docs/reference/admin-api.md lists these too.
+const (
+	DebugCPUProfile  = 2 * time.Second
+	DebugCollect     = 8 * time.Second // for one node's files; above AnswerTimeout, so that a failed status gives its own cause
+	DebugStatusNodes = 3               // that add their status, besides the asked node; each status asks every member
+	DebugLogBytes    = 512 << 10       // of recent log lines on a node; slow sends get as much again
+	DebugLogLine     = 16 << 10
+)

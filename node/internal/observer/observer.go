@@ -18,6 +18,7 @@ import (
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/internal/domain/limits"
 	"github.com/rookery-im/rookery/internal/domain/observe"
+	"github.com/rookery-im/rookery/node/internal/diagnostics"
 )
 
 var (
@@ -37,6 +38,8 @@ type Config struct {
 	Connections func(ctx context.Context, closed bool, visit func([]observe.Connection)) error
 	// Stuck returns an error that names the actor, while a step on this node does not end.
 	Stuck func() error
+	// Diagnostics collects this node's part of the debug archive.
+	Diagnostics diagnostics.Collector
 	// Call gets a path from another node's Handler.
 	Call func(ctx context.Context, node, path string) (io.ReadCloser, error)
 }

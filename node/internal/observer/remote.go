@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"time"
 
+	"github.com/rookery-im/rookery/cluster/peer"
 	"github.com/rookery-im/rookery/internal/domain/limits"
 	"github.com/rookery-im/rookery/internal/domain/observe"
 )
@@ -43,6 +44,9 @@ func (o *Observer) Handler() http.Handler {
 			return nil, err
 		}
 		return o.local.Connections(r.Context(), query)
+	})
+	handle("GET "+debugPath, func(_ http.ResponseWriter, r *http.Request) (any, error) {
+		return o.collectForPeer(r.Context())
 	})
 	handle("GET /actors/trace", func(w http.ResponseWriter, r *http.Request) (any, error) {
 		emit := func(events []observe.Event) error { return write(w, tracePart{Events: events}) }
@@ -132,6 +136,8 @@ func explain(err error) string {
 		return "the connection to it has ended"
 	case errors.Is(err, fs.ErrNotExist): // it answered 404
 		return "its version is too old for this request"
+	case errors.Is(err, peer.ErrNoTunnel), errors.Is(err, peer.ErrUnknown):
+		return "it is unreachable"
 	}
 	return err.Error()
 }

@@ -1,0 +1,23 @@
+package observe
+
+import "time"
+
+// ManifestFile is the name of the Manifest in a debug archive.
+const ManifestFile = "manifest.json"
+
+// Manifest describes a debug archive.
+type Manifest struct {
+	CreatedAt time.Time `json:"createdAt"`
+	// AskedNode is 0 for a node that has not joined its cluster yet.
+	AskedNode uint16 `json:"askedNode"`
+	// Versions has every member by its number, including those that did not answer.
+	Versions map[uint16]string `json:"versions"`
+	Missing  []Missing         `json:"missing"`
+}
+
+// Missing says why a debug archive lacks a file. Without a File, it lacks all files of the node.
+type Missing struct {
+	Node  uint16 `json:"node"`
+	File  string `json:"file,omitempty"`
+	Error string `json:"error"`
+}

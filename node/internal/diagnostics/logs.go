@@ -1,0 +1,68 @@
+package diagnostics
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"log/slog"
+	"strings"
+	"sync"
+
+	"github.com/rookery-im/rookery/internal/domain/limits"
+)
+
+// slowSendMark identifies the log line about slow sends. No value can contain it, because the handler escapes quotes.
+var slowSendMark = []byte(` msg="slow sends"`)
+
+// Logs keeps a node's recent log lines in memory. Slow sends have their own ring buffer, so that
+// other lines cannot evict them. The zero value is ready for use by any goroutine.
+type Logs struct{ general, slowSends ring }
+
+// Tee returns a logger that also writes to l, whatever the level of log. l gets no debug lines,
+// because those quote what clients have sent.
+func (l *Logs) Tee(log *slog.Logger) *slog.Logger {
+	recent := slog.NewTextHandler(l, &slog.HandlerOptions{Level: slog.LevelInfo})
+	return slog.New(slog.NewMultiHandler(recent, log.Handler())) // the node's own output may block
+}
+
+// Write takes one line from the handler.
+func (l *Logs) Write(line []byte) (int, error) {
+	if bytes.Contains(line, slowSendMark) {
+		l.slowSends.add(line)
+	} else {
+		l.general.add(line)
+	}
+	return len(line), nil
+}
+
+// ring keeps the newest lines, up to limits.DebugLogBytes.
+type ring struct {
+	mu    sync.Mutex
+	lines []string
+	bytes int
+}
+
+func (r *ring) add(line []byte) {
+	kept := string(line)
+	if len(line) > limits.DebugLogLine {
+		// The redactor would not recognize a part of an address, so the cut is between words.
+		lastSpace := bytes.LastIndexByte(line[:limits.DebugLogLine], ' ')
+		kept = string(line[:lastSpace+1]) + "(truncated)\n"
+	}
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.lines, r.bytes = append(r.lines, kept), r.bytes+len(kept)
+	for r.bytes > limits.DebugLogBytes {
+		r.bytes -= len(r.lines[0])
+		r.lines[0], r.lines = "", r.lines[1:]
+	}
+}
+
+func (r *ring) copyTo(_ context.Context, w io.Writer) error {
+	r.mu.Lock()
+	text := strings.Join(r.lines, "")
+	r.mu.Unlock()
+	_, err := io.WriteString(w, text)
+	return err
+}
