@@ -206,7 +206,7 @@ test("another site cannot frame the page", async (t) => {
 
 test("the page reports lost nodes, its own included, and recovers", async () => {
   await nodes[2]?.kill();
-  await shows(health(), /DEGRADED.*1 of 3 nodes is unreachable.*rookery ctl node remove 3/);
+  await shows(health(), /DEGRADED Users are served\. .*1 of 3 nodes is unreachable.* with rookery ctl node remove 3\./);
   await shows(card("Nodes"), /\d Raft groups would stop/);
   await shows(card("Sessions"), /2 of 3 nodes/);
   await mapRow(/Node 3: 6 unreachable/);
@@ -217,7 +217,7 @@ test("the page reports lost nodes, its own included, and recovers", async () => 
   await first.start();
   await shows(health(), /DEGRADED/);
   await nodes[1]?.kill();
-  await shows(health(), /UNAVAILABLE/);
+  await shows(health(), /UNAVAILABLE Users are not served\./);
   await mapRow(/Health: 6 unavailable/);
 });
 

@@ -38,6 +38,7 @@ export interface Member {
   leads: number;
   loss: string;
   traffic?: Traffic;
+  problems?: { kind: string }[];
   /** Hazards that the operator may have chosen. They leave the cluster OK. */
   warnings?: { cause: string; next: string }[];
 }

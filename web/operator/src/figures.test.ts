@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Traffic } from "./api";
 import { sampleOf } from "./samples";
+import { describeService } from "./service";
 import { classify } from "./shards";
 import { describeWarnings } from "./warnings";
 
@@ -44,6 +45,21 @@ test("a shard's state follows from its replicas and its placement", () => {
   ] as const) {
     const shard = classify(Object.assign({ group: 1, leader: 1, wanted: [1, 2, 3], replicas }, change), new Set(reachable));
     assert.equal(`${shard.state}: ${[...shard.replicas.values()].join()}`, want);
+  }
+});
+
+test("the banner says whether users are served", () => {
+  const replicas = [{ number: 1, learner: false, active: true, lag: 0 }];
+  for (const [summary, leaders, kind, want] of [
+    ["DEGRADED", [1, 1, 1], "backup", "Users are served."],
+    ["DEGRADED", [1, 1, 1], "overload", "Users are served, but some requests may fail."],
+    ["DEGRADED", [0, 1, 1], "backup", "Users are served, but some requests may fail."],
+    ["UNAVAILABLE", [1, 1, 0], "not-ready", "Some users are not served."],
+    ["UNAVAILABLE", [1, 0, 0], "not-ready", "Users are not served."],
+    ["UNAVAILABLE", [1, 1, 1], "drained", "Users are not served."],
+  ] as const) {
+    const groups = leaders.map((leader, group) => ({ group, leader, wanted: [1], replicas }));
+    assert.equal(describeService(summary, { groups, members: [{ number: 1, answers: true, problems: [{ kind }] }] }), want);
   }
 });
 
