@@ -43,7 +43,10 @@ func (q *queue) apply(m *Message) {
 		isMeant := target.ID == m.ReplyTo || content.GetEdit() != nil && target.ReplyTo == m.ReplyTo
 		byAuthor := target.From.User == m.From.User && (isTrusted || target.Protection == m.Protection)
 		byAdmin := m.Protection == Encrypted && m.RemovedBy != ""
-		if t.isDeleted = t.isDeleted || isMeant && (byAuthor || byAdmin); t.isDeleted && t.isStored() {
+		if isMeant && (byAuthor || byAdmin) {
+			t.isDeleted = true
+		}
+		if t.isDeleted && t.isStored() {
 			q.remove(t)
 		}
 	}

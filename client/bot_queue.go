@@ -139,7 +139,10 @@ func (q *queue) next(mayRetry bool) (head, due *task) {
 			continue
 		}
 		first := cmp.Or(head, due)
-		if first.hasFailed() && !mayRetry || shared >= botHandlers/2 && (first.hasFailed() || senders[first.sender()]) {
+		isRetry := first.hasFailed()
+		needsSharedHandler := isRetry || senders[first.sender()]
+		lacksHandler := needsSharedHandler && shared >= botHandlers/2
+		if isRetry && !mayRetry || lacksHandler {
 			continue
 		}
 		q.running[conv], q.turns = first, append(slices.Delete(q.turns, turn, turn+1), conv)

@@ -82,7 +82,9 @@ func (q *queue) save() {
 			continue
 		}
 		head := q.headOf(t.Message.Conversation)
-		mustStore := t.hasFailed() || head != nil && head.isStored() || isInTheWay && time.Since(t.arrivedAt) >= slowTask
+		isBehindStored := head != nil && head.isStored()
+		delaysOthers := isInTheWay && time.Since(t.arrivedAt) >= slowTask
+		mustStore := t.hasFailed() || isBehindStored || delaysOthers
 		if mustStore && !q.store(t) {
 			break
 		}
@@ -133,7 +135,7 @@ func (q *queue) victim() *task {
 					newest = t
 				}
 			}
-			if t.isStored() && t.isExpendable && (oldest == nil || t.number < oldest.number) {
+			if mayDrop := t.isStored() && t.isExpendable; mayDrop && (oldest == nil || t.number < oldest.number) {
 				oldest = t
 			}
 		}
@@ -149,7 +151,9 @@ func (q *queue) victim() *task {
 func (q *queue) ack(isCrowded bool) {
 	var unacked []*task
 	for _, t := range q.unacked {
-		if t.isDone || t.isStored() && (isCrowded || t.ticket <= q.lastDone) {
+		isOvertaken := t.ticket <= q.lastDone
+		mayAckStored := t.isStored() && (isCrowded || isOvertaken)
+		if t.isDone || mayAckStored {
 			q.client.finish(t.ticket)
 		} else {
 			unacked = append(unacked, t)

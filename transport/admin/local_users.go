@@ -130,7 +130,10 @@ func overflowUID() int {
 func ownGroup() *user.Group {
 	self, userErr := user.LookupId(strconv.Itoa(os.Geteuid()))
 	group, groupErr := user.LookupGroupId(strconv.Itoa(os.Getegid()))
-	if userErr != nil || groupErr != nil || group.Name != self.Username || group.Gid == "0" {
+	if userErr != nil || groupErr != nil {
+		return nil
+	}
+	if isShared := group.Name != self.Username || group.Gid == "0"; isShared {
 		return nil
 	}
 	return group
@@ -139,7 +142,10 @@ func ownGroup() *user.Group {
 // hasSent reports whether the system identifies the sender of a request from this machine as an operator.
 func (o operators) hasSent(r *http.Request) bool {
 	uid, err := o.owner(endsOf(r))
-	return err == nil && uid != o.unmapped && (uid == 0 || uid == o.uid || o.hasInGroup(uid))
+	if isIdentified := err == nil && uid != o.unmapped; !isIdentified {
+		return false
+	}
+	return uid == 0 || uid == o.uid || o.hasInGroup(uid)
 }
 
 // hasInGroup reads the system's files each time, so that a new member needs no restart and no new login.

@@ -178,8 +178,10 @@ export class Queue {
     }
     if (content.type !== "delete") return;
 
-    const mayDelete = (target: Message): boolean => (target.from.user === from.user && (isTrusted || target.protection === protection)) || (protection === "encrypted" && Boolean(removedBy));
-    for (const task of this.#of(conversation).filter(({ message }) => (message.content.type === "edit" ? message.replyTo : message.id) === replyTo && mayDelete(message))) {
+    const isTarget = (target: Message): boolean => (target.content.type === "edit" ? target.replyTo : target.id) === replyTo;
+    const isByAuthor = (target: Message): boolean => target.from.user === from.user && (isTrusted || target.protection === protection);
+    const isByAdmin = protection === "encrypted" && Boolean(removedBy);
+    for (const task of this.#of(conversation).filter(({ message }) => isTarget(message) && (isByAuthor(message) || isByAdmin))) {
       task.isDeleted = true;
       if (task.size > 0) await this.#remove(task);
     }
