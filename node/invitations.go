@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/agent"
@@ -36,11 +35,13 @@ type invites struct {
 type invitation struct {
 	agent.Invite
 	Link string `json:"link"`
+	// Warning says why the invitation cannot be used at present.
+	Warning string `json:"warning,omitempty"`
 }
 
 func (i invites) create(ctx context.Context, life time.Duration, first bool) (invitation, error) {
 	made, err := i.cluster.CreateInvite(ctx, life, first)
-	return invitation{made, i.siteURL() + "/" + signUpRoute + made.Code}, err
+	return invitation{Invite: made, Link: i.siteURL() + "/" + signUpRoute + made.Code}, err
 }
 
 // siteURL returns the web app's address at this node, or at a gateway if this node is none.
@@ -51,8 +52,7 @@ func (i invites) siteURL() string {
 			socket = v.Members[at].Clients
 		}
 	}
-	socket, _, _ = strings.Cut(socket, "?")
-	return "http" + strings.TrimPrefix(strings.TrimSuffix(socket, conns.Path), "ws")
+	return conns.SiteURL(socket)
 }
 
 // InviteFirstUser returns a link that creates one account within an hour, and only while the cluster has none.

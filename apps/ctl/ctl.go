@@ -326,6 +326,7 @@ func (c *call) invite(ctx context.Context) error {
 		Code      string    `json:"code"`
 		Link      string    `json:"link,omitempty"`
 		ExpiresAt time.Time `json:"expiresAt"`
+		Warning   string    `json:"warning,omitempty"`
 	}
 	if err := c.ask(ctx, http.MethodPost, "/v1/invites", &made); err != nil {
 		return err
@@ -334,6 +335,9 @@ func (c *call) invite(ctx context.Context) error {
 		return c.print(made)
 	}
 	fmt.Fprintf(c.out, "%s  valid until %s\n", cmp.Or(made.Link, made.Code), made.ExpiresAt.Format(time.RFC3339))
+	if made.Warning != "" { // a script reads the link from the standard output
+		fmt.Fprintf(c.prompt, "WARNING: %s.\n", shown(made.Warning))
+	}
 	return nil
 }
 

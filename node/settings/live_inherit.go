@@ -169,5 +169,5 @@ func (c *Config) limitText(name string) string {
 	if d, ok := c.serviceField(name).(*time.Duration); ok {
 		return d.String()
 	}
-	return c.serviceValue(name)
+	return lines(*row(name), c)
 }

@@ -93,3 +93,15 @@ func TestAcceptRateIsStated(t *testing.T) {
 		t.Error("the program's value does not count")
 	}
 }
+
+// The status shows a limit as an operator would type it.
+func TestLimitText(t *testing.T) {
+	c := DefaultConfig()
+	if got := c.limitText("history-quota"); got != "unlimited" {
+		t.Errorf("the default quota is %s", got)
+	}
+	c.HistoryQuota = 1 << 30
+	if got := c.limitText("history-quota"); got != "1GiB" {
+		t.Errorf("a quota of 1GiB is %s", got)
+	}
+}

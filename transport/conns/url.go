@@ -26,3 +26,9 @@ func CompleteURL(site string) string {
 	}
 	return u.String()
 }
+
+// SiteURL returns the address of the web app that belongs to a WebSocket URL, without a final slash.
+func SiteURL(socket string) string {
+	socket, _, _ = strings.Cut(CompleteURL(socket), "?")
+	return "http" + strings.TrimPrefix(strings.TrimSuffix(socket, Path), "ws")
+}
