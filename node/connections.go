@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"sync"
+	"time"
 
 	"github.com/rookery-im/rookery/internal/domain/limits"
 	"github.com/rookery-im/rookery/internal/domain/observe"
@@ -37,33 +38,60 @@ func (s loopSet) walkConnections(ctx context.Context, closed bool, visit func([]
 	return cmp.Or(errs...)
 }
 
+// On a slow processor, a step over open connections ends before limits.ConnectionStep.
+const (
+	listingTime  = 2 * time.Millisecond
+	listingChunk = 128 // connections between two checks of listingTime
+)
+
 // openConnections walks the sockets and not the sessions, which change their place when they hibernate or wake.
 // So a connection that stays open is listed exactly once.
 func openConnections(l *loop) listingStep {
-	var cursor conns.Cursor
-	var streams []uint64
-	moreSockets := true
+	pass := connectionPass{loop: l, moreSockets: true}
 	return func(batch []observe.Connection) ([]observe.Connection, bool) {
-		prefix := l.idPrefix()
-		if !moreSockets {
-			n := min(len(streams), limits.ConnectionStep)
-			for _, id := range streams[:n] {
-				batch = l.sessions.AppendConnection(batch, prefix.Stream(id))
+		begin := time.Now()
+		for range limits.ConnectionStep / listingChunk {
+			for _, conn := range pass.nextChunk() {
+				batch = l.sessions.AppendConnection(batch, conn)
 			}
-			streams = streams[n:]
-			return batch, len(streams) > 0
+			if !pass.more() || time.Since(begin) >= listingTime {
+				break
+			}
 		}
-
-		var sockets []conns.ID
-		sockets, moreSockets = l.conns.ListSome(&cursor, limits.ConnectionStep)
-		for _, id := range sockets {
-			batch = l.sessions.AppendConnection(batch, prefix.Connection(uint64(id)))
-		}
-		if !moreSockets && l == l.node.first {
-			streams = l.node.streams.IDs()
-		}
-		return batch, moreSockets || len(streams) > 0
+		return batch, pass.more()
 	}
+}
+
+// connectionPass yields the ids of a loop's WebSockets, and then those of its event streams.
+type connectionPass struct {
+	loop        *loop
+	cursor      conns.Cursor
+	moreSockets bool
+	streams     []uint64
+}
+
+func (p *connectionPass) more() bool { return p.moreSockets || len(p.streams) > 0 }
+
+func (p *connectionPass) nextChunk() []uint64 {
+	l, ids := p.loop, make([]uint64, 0, listingChunk)
+	prefix := l.idPrefix()
+	if !p.moreSockets {
+		for _, id := range p.streams[:min(len(p.streams), listingChunk)] {
+			ids = append(ids, prefix.Stream(id))
+		}
+		p.streams = p.streams[len(ids):]
+		return ids
+	}
+
+	var sockets []conns.ID
+	sockets, p.moreSockets = l.conns.ListSome(&p.cursor, listingChunk)
+	for _, id := range sockets {
+		ids = append(ids, prefix.Connection(uint64(id)))
+	}
+	if !p.moreSockets && l == l.node.first {
+		p.streams = l.node.streams.IDs()
+	}
+	return ids
 }
 
 func recentCloses(l *loop) listingStep {
