@@ -3,30 +3,61 @@ package node
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/route"
 	"github.com/rookery-im/rookery/cluster/status"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
+	wirepb "github.com/rookery-im/rookery/proto/rookery/wire/v1"
 )
 
-// linkStatus describes the node's links for the status. Only the first loop uses it.
+// linkStatus describes the node's links, and the sick nodes, for the status. Only the first loop uses it.
 type linkStatus struct {
 	routing   *routing
 	roundTrip func(node string) time.Duration
 }
 
-func (s linkStatus) broken() (down, recovering []uint16) {
-	s.routing.hub.With(func(x *route.Router) { down, recovering = x.BrokenLinks() })
-	return down, recovering
+func (s linkStatus) faults() (nodes, links []route.Sickness, down []uint16) {
+	s.routing.hub.With(func(x *route.Router) {
+		nodes, links = x.Sick()
+		down = x.BrokenLinks()
+	})
+	return nodes, links, down
 }
 
+// linkSymptoms describe one faulty link.
+var linkSymptoms = map[route.Cause]string{
+	wirepb.Finding_BROKEN:   "is broken, although both run",
+	wirepb.Finding_FLAPPING: "is interrupted again and again",
+	wirepb.Finding_DELAY:    fmt.Sprintf("has a round trip of %v or more", route.SlowRoundTrip),
+	wirepb.Finding_LOSS:     "loses packets",
+}
+
+// sicknesses describe a sick node, and say what to check.
+var sicknesses = map[route.Cause]status.Problem{
+	wirepb.Finding_BROKEN:   {Kind: "sick-network", Cause: "are broken, although it runs", Next: "Check its network and its firewall."},
+	wirepb.Finding_FLAPPING: {Kind: "sick-network", Cause: "are interrupted again and again", Next: "Check its network, and whether its process or machine is being paused."},
+	wirepb.Finding_DELAY:    {Kind: "sick-network", Cause: fmt.Sprintf("have a round trip of %v or more", route.SlowRoundTrip), Next: "Check its network for congestion and for a changed route."},
+	wirepb.Finding_LOSS:     {Kind: "sick-network", Cause: "lose packets", Next: "Check its network interface, cable and switch."},
+	wirepb.Finding_DISK:     {Kind: "sick-disk", Cause: fmt.Sprintf("its disk takes %v or more for a sync", route.SlowSync), Next: "Check its disk, and what else uses it."},
+	wirepb.Finding_CPU:      {Kind: "sick-cpu", Cause: "it gets too little CPU time", Next: "Check its CPU limit, and what else runs on its machine."},
+}
+
+var leadersReturn = fmt.Sprintf("Leaders return once the fault has been absent for %v.", route.TrustedAfter)
+
 func (s linkStatus) problems() (all []status.Problem) {
-	down, _ := s.broken()
-	for _, number := range down {
-		m, _ := s.routing.view().Member(number)
+	_, links, down := s.faults()
+	for _, l := range links {
+		if l.Recovering {
+			continue
+		}
+		if slices.Contains(down, l.Peers[0]) {
+			l.Cause = wirepb.Finding_BROKEN
+		}
+		m, _ := s.routing.view().Member(l.Peers[0])
 		all = append(all, status.Problem{
-			Kind: "link", Cause: fmt.Sprintf("its link with node %d (%s) is broken, although both run", number, m.Peer),
+			Kind: "link", Cause: fmt.Sprintf("its link with node %d (%s) %s", l.Peers[0], m.Peer, linkSymptoms[l.Cause]),
 			Next: "Check the network and the firewalls between the two. Other nodes lead meanwhile.",
 		})
 	}
@@ -34,12 +65,30 @@ func (s linkStatus) problems() (all []status.Problem) {
 }
 
 func (s linkStatus) warnings() (all []status.Problem) {
-	_, recovering := s.broken()
-	for _, number := range recovering {
-		all = append(all, status.Problem{
-			Kind: "link", Cause: fmt.Sprintf("its link with node %d was broken a moment ago", number),
-			Next: fmt.Sprintf("Leaders return once it has not failed for %v.", route.LinkTrustedAfter),
-		})
+	_, links, _ := s.faults()
+	for _, l := range links {
+		if l.Recovering {
+			all = append(all, status.Problem{Kind: "link", Cause: fmt.Sprintf("its link with node %d was faulty a moment ago", l.Peers[0]), Next: leadersReturn})
+		}
+	}
+	return all
+}
+
+// sick describes the sick members.
+func (s linkStatus) sick() (all []*controlpb.SickMember) {
+	nodes, _, _ := s.faults()
+	for _, n := range nodes {
+		p := sicknesses[n.Cause]
+		if _, inLinks := linkSymptoms[n.Cause]; inLinks {
+			p.Cause = fmt.Sprintf("its links with nodes %s %s", strings.ReplaceAll(strings.Trim(fmt.Sprint(n.Peers), "[]"), " ", ", "), p.Cause)
+		}
+		problem := &controlpb.Problem{
+			Kind: p.Kind, Cause: "it is sick: " + p.Cause, Next: p.Next + " Healthy nodes lead meanwhile. To move its clients too, run `rookery ctl drain` on it, or stop it.",
+		}
+		if n.Recovering {
+			problem.Cause, problem.Next = "it was sick a moment ago", leadersReturn
+		}
+		all = append(all, &controlpb.SickMember{Number: uint32(n.Node), Problem: problem, Recovering: n.Recovering})
 	}
 	return all
 }
@@ -50,7 +99,7 @@ func (s linkStatus) report() (all []*controlpb.Link) {
 	if v == nil {
 		return nil
 	}
-	down, _ := s.broken()
+	_, _, down := s.faults()
 	for _, m := range v.Members {
 		if slices.Contains(down, m.Number) {
 			all = append(all, &controlpb.Link{To: uint32(m.Number), Broken: true})

@@ -47,7 +47,17 @@ func (n *Node) registerMetrics() {
 func (n *Node) countAlerts(v *control.View, done func(status.Counts)) {
 	n.replicas.Report(func(r *controlpb.Report) {
 		c := status.Counts{UnderReplicated: status.UnderReplicated(v, r), Problems: len(n.checks.Report())}
-		n.routing.hub.With(func(x *route.Router) { c.Unreachable, c.Leaderless = x.UnreachablePeers(), x.Leaderless() })
+		n.routing.hub.With(func(x *route.Router) {
+			c.Unreachable, c.Leaderless = x.UnreachablePeers(), x.Leaderless()
+			nodes, links := x.Sick()
+			c.Sick, c.FaultyLinks = map[uint16]string{}, map[uint16]string{}
+			for _, s := range nodes {
+				c.Sick[s.Node] = route.CauseName(s.Cause)
+			}
+			for _, l := range links {
+				c.FaultyLinks[l.Peers[0]] = route.CauseName(l.Cause)
+			}
+		})
 		done(c)
 	})
 }

@@ -46,8 +46,9 @@ func (n *Node) openRouting() {
 	r.hub = route.NewHub(route.Config{
 		Incarnation: n.dir.Incarnation(), ShardOf: r.shardOf, Now: time.Now,
 		Members: n.agent.Members(func() uint16 { return n.first.idPrefix().Node() }), Load: n.load, Clocks: n.clock,
-		Base:    func(number uint16) uint64 { m, _ := n.agent.View().Member(number); return m.Base },
-		Relayed: n.agent.Relayed, Log: n.cfg.Log.With("part", "route"), Metrics: route.NewMetrics(n.registry),
+		Base:       func(number uint16) uint64 { m, _ := n.agent.View().Member(number); return m.Base },
+		SampleLink: func(node string) route.LinkSample { return route.LinkSample(n.agent.SampleLink(node)) },
+		Relayed:    n.agent.Relayed, Log: n.cfg.Log.With("part", "route"), Metrics: route.NewMetrics(n.registry),
 	}, loops, len(n.shardLoops))
 	r.hub.UseMux(n.mux)
 	for i, l := range n.loops {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"strings"
 	"time"
 
@@ -44,7 +45,7 @@ func RunsAt(cfg Config, address string) bool {
 	l := &Links{cfg: cfg.withDefaults()}
 	ctx, cancel := context.WithTimeout(context.Background(), l.cfg.Silence)
 	defer cancel()
-	conn, err := l.dial(address, window, func(error) {})
+	conn, err := l.dial(address, window, func(net.Conn, error) {})
 	if err != nil {
 		return false
 	}

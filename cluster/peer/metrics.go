@@ -61,7 +61,7 @@ func newPeerCollector() *peerCollector {
 	return &peerCollector{
 		sent:      desc("sent_bytes_total", "Bytes of messages and files sent to another node, by its id."),
 		received:  desc("received_bytes_total", "Bytes of messages and files received from another node, by its id."),
-		roundTrip: desc("round_trip_seconds", "Round trip to another node, by its id: the lowest of the last four. Absent while the link is down."),
+		roundTrip: desc("round_trip_seconds", "Round trip to another node, by its id: the mean of the last four. Absent while the link is down."),
 	}
 }
 

@@ -31,8 +31,7 @@ func (e *echo) value() int64 {
 	return 0
 }
 
-// roundTripSamples is how many measurements a link keeps. The lowest counts, because the
-// others include more waiting for a processor.
+// roundTripSamples is how many measurements a link keeps.
 const roundTripSamples = 4
 
 // noteEcho records a measurement. The link is locked.
@@ -47,7 +46,7 @@ func (k *link) noteEcho(echoed int64) {
 	k.roundTrips = append(k.roundTrips, max(time.Duration(k.links.clock()-echoed), time.Microsecond))
 }
 
-// RoundTrip returns the round trip to a peer, or 0 if no open stream has measured it.
+// RoundTrip returns the mean of the last round trips to a peer, or 0 if no open stream has measured it.
 func (l *Links) RoundTrip(node string) time.Duration {
 	k := l.to(node)
 	if k == nil {
@@ -58,5 +57,9 @@ func (l *Links) RoundTrip(node string) time.Duration {
 	if len(k.roundTrips) == 0 {
 		return 0
 	}
-	return slices.Min(k.roundTrips)
+	var sum time.Duration
+	for _, d := range k.roundTrips {
+		sum += d
+	}
+	return sum / time.Duration(len(k.roundTrips))
 }

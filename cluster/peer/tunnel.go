@@ -39,7 +39,7 @@ func (l *Links) Tunnel(ctx context.Context, node string, readAhead int32) (net.C
 		address = k.dialed
 	}
 	k.mu.Unlock()
-	client, err := l.dial(address, readAhead, func(error) {})
+	client, err := l.dial(address, readAhead, func(net.Conn, error) {})
 	if err != nil {
 		return nil, err
 	}

@@ -15,12 +15,20 @@ import (
 	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
+// Health is what a node knows of the members' fitness to lead.
+type Health interface {
+	Handicap(number uint16) balance.Handicap
+	// Unsteady reports whether leadership should not return to a member yet. Nodes may disagree
+	// on that, because it only delays a change.
+	Unsteady(number uint16) bool
+}
+
 // Rebalancer belongs to the loop. Its state is only a cache: a group's next leader
 // continues from the group's Raft configuration.
 type Rebalancer struct {
 	self     string
 	replicas *shard.Set
-	handicap func(number uint16) balance.Handicap
+	health   Health
 	log      *slog.Logger
 
 	// Busy, if set, reports a bad moment to change a group's leader. own is the handicap of this node.
@@ -39,8 +47,8 @@ type inputs struct {
 }
 
 // New returns the Rebalancer of node self.
-func New(self string, replicas *shard.Set, handicap func(number uint16) balance.Handicap, log *slog.Logger) *Rebalancer {
-	return &Rebalancer{self: self, replicas: replicas, handicap: handicap, log: log, placed: map[uint32]inputs{}}
+func New(self string, replicas *shard.Set, health Health, log *slog.Logger) *Rebalancer {
+	return &Rebalancer{self: self, replicas: replicas, health: health, log: log, placed: map[uint32]inputs{}}
 }
 
 // Tick advances each moving group by one change, and starts new moves while fewer
@@ -52,7 +60,7 @@ func (r *Rebalancer) Tick(v *control.View) {
 	r.handicaps = ""
 	for i := range v.Members {
 		number := v.Members[i].Number
-		if h := r.handicap(number); h != 0 {
+		if h := r.health.Handicap(number); h != 0 {
 			r.handicaps += fmt.Sprintf(" %d:%d", number, h)
 		}
 	}
@@ -71,13 +79,11 @@ func (r *Rebalancer) Tick(v *control.View) {
 	}
 	limit := limits.Moving
 	self, _ := v.Node(r.self)
-	own := r.handicap(self.Number)
-	if own >= balance.BrokenLink {
+	own := r.health.Handicap(self.Number)
+	if own >= balance.Slow {
 		limit = limits.MovingUrgently
 	}
-	if r.Busy != nil {
-		idle = slices.DeleteFunc(idle, func(g *shard.RaftGroup) bool { return r.Busy(g.ID(), own) && replicasInPlace(g, v) })
-	}
+	idle = slices.DeleteFunc(idle, func(g *shard.RaftGroup) bool { return r.keepsLeader(g.ID(), own, v) && replicasInPlace(g, v) })
 	for i := range idle {
 		if moving >= limit {
 			break
@@ -87,6 +93,13 @@ func (r *Rebalancer) Tick(v *control.View) {
 		}
 	}
 	r.first++
+}
+
+// keepsLeader reports whether this node should go on leading a group for now, whoever is preferred.
+func (r *Rebalancer) keepsLeader(group uint32, own balance.Handicap, v *control.View) bool {
+	wanted := v.Of(group)
+	preferredIsUnsteady := own == 0 && len(wanted) > 0 && r.health.Unsteady(wanted[0])
+	return preferredIsUnsteady || r.Busy != nil && r.Busy(group, own)
 }
 
 // replicasInPlace reports whether a group has replicas on the wanted nodes, and on no others.
@@ -109,7 +122,7 @@ func (r *Rebalancer) advance(g *shard.RaftGroup, v *control.View) bool {
 	}
 	handicap := func(node string) balance.Handicap {
 		member, _ := v.Node(node)
-		return r.handicap(member.Number)
+		return r.health.Handicap(member.Number)
 	}
 	s, err := g.Rebalance(Wanted(v, g.ID()), alive, handicap)
 	switch s.Kind {
@@ -144,7 +157,7 @@ func (r *Rebalancer) Leads() (n int) {
 func (r *Rebalancer) CanHandOver(v *control.View) bool {
 	successor := func(number uint16) bool {
 		m, ok := v.Member(number)
-		return ok && m.Node != r.self && r.handicap(number) < balance.Degraded
+		return ok && m.Node != r.self && r.health.Handicap(number) < balance.Degraded
 	}
 	return v != nil && slices.ContainsFunc(r.replicas.RaftGroups(), func(g *shard.RaftGroup) bool {
 		return g.Leading() && slices.ContainsFunc(v.Of(g.ID()), successor)

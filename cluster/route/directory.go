@@ -74,6 +74,7 @@ type Load struct {
 	Draining    bool          // it takes no clients
 	Standby     bool          // it should lead only where no other node can
 	Overload    overload.Signal
+	Sync, CPU   Reading // only of this node; those of peers are in their Health
 
 	Disk         overload.DiskLevel
 	EventBacklog bool // webhook events pile up in the shards that it leads

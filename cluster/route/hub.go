@@ -136,6 +136,13 @@ func (h *Hub) Handicap(node uint16) balance.Handicap {
 	return h.router.Handicap(node)
 }
 
+// Unsteady is Router.Unsteady.
+func (h *Hub) Unsteady(node uint16) bool {
+	h.lock()
+	defer h.unlock()
+	return h.router.Unsteady(node)
+}
+
 // queuedShards is the Router's LocalShards with several loops. The Hub is locked.
 type queuedShards struct{ hub *Hub }
 

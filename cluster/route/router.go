@@ -116,10 +116,12 @@ type Config struct {
 	Base func(number uint16) uint64
 	// Relayed, if set, selects the nodes whose load this one passes on; see loads.go.
 	Relayed func(number uint16) bool
-	Load    func() Load
-	Clocks  Clocks // optional
-	Log     *slog.Logger
-	Metrics *Metrics
+	// SampleLink, if set, measures the link to a node.
+	SampleLink func(node string) LinkSample
+	Load       func() Load
+	Clocks     Clocks // optional
+	Log        *slog.Logger
+	Metrics    *Metrics
 }
 
 // Router carries requests to actors, deliveries to connections and messages to
@@ -147,7 +149,7 @@ type Router struct {
 	epoch        uint32               // see epoch.go
 	leaseLapsed  bool                 // some shard may lack a confirmed leader; see lease.go
 
-	linkFailures map[uint16]linkFailures // by peer; see links.go
+	health // see sickness.go
 
 	// Pending notifications for sessions.
 	changed map[uint32]bool
@@ -177,6 +179,7 @@ func New(cfg Config) *Router {
 		cfg: cfg, self: cfg.Prefix.Node(), directory: NewDirectory(cfg.Shards, now),
 		out: map[uint16]*outgoing{}, unevicted: map[uint16]uint64{}, expired: map[uint16]bool{}, changed: map[uint32]bool{},
 		lastRun: now, runningSince: now, epoch: 1, loops: 1, exited: map[uint16]time.Time{},
+		health: health{links: map[uint16]*link{}},
 	}
 }
 
@@ -409,7 +412,11 @@ func (x *Router) Suspect(conn Conn) bool {
 }
 
 // LiveNodes returns the nodes with a recent heartbeat that are not draining, least
-// loaded first.
+// loaded first. It leaves out the sick ones, unless all are.
 func (x *Router) LiveNodes() []uint16 {
-	return slices.DeleteFunc(x.directory.Nodes(x.cfg.Now()), x.directory.Draining)
+	live := slices.DeleteFunc(x.directory.Nodes(x.cfg.Now()), x.directory.Draining)
+	if !slices.ContainsFunc(live, func(number uint16) bool { return !x.isSick(number) }) {
+		return live
+	}
+	return slices.DeleteFunc(live, x.isSick)
 }

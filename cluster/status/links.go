@@ -2,8 +2,10 @@ package status
 
 import (
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/rookery-im/rookery/cluster/control"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
@@ -23,9 +25,37 @@ func linksOf(reported []*controlpb.Link) (all []Link) {
 	return all
 }
 
-// behindBrokenLink reports whether a member is known to run, even if it does not answer.
-func (s Cluster) behindBrokenLink(number uint16) bool {
-	return slices.ContainsFunc(s.Members, func(m Member) bool {
-		return slices.ContainsFunc(m.Links, func(l Link) bool { return l.To == number && l.Broken })
-	})
+// sickKind begins the kind of a sick member's problem.
+const sickKind = "sick-"
+
+// addSickness puts a member's sickness before its other problems, which it may cause. The healthy
+// members are asked first, because they agree with each other.
+func (m *Member) addSickness(v *control.View, reports Reports) {
+	var found *controlpb.SickMember
+	for _, witness := range v.Members {
+		for _, s := range reports[witness.Node].GetSick() {
+			if s.GetNumber() == uint32(m.Number) && (found == nil || witness.Number != m.Number) {
+				found = s
+			}
+		}
+	}
+	if found == nil {
+		return
+	}
+	problem := problemsOf([]*controlpb.Problem{found.GetProblem()})
+	if found.GetRecovering() {
+		m.Warnings = append(problem, m.Warnings...)
+	} else {
+		m.Problems = append(problem, m.Problems...)
+	}
+}
+
+func (p Problem) isSickness() bool { return strings.HasPrefix(p.Kind, sickKind) }
+
+// runs reports whether a member is known to run, even if it does not answer.
+func (s Cluster) runs(m Member) bool {
+	behindBrokenLink := func(other Member) bool {
+		return slices.ContainsFunc(other.Links, func(l Link) bool { return l.To == m.Number && l.Broken })
+	}
+	return m.Answers || slices.ContainsFunc(m.Problems, Problem.isSickness) || slices.ContainsFunc(s.Members, behindBrokenLink)
 }

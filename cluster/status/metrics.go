@@ -1,6 +1,7 @@
 package status
 
 import (
+	"strconv"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -12,7 +13,11 @@ import (
 const countTimeout = time.Second
 
 // Counts are the figures to alert on, as one node sees them.
-type Counts struct{ Unreachable, Leaderless, UnderReplicated, Problems int }
+type Counts struct {
+	Unreachable, Leaderless, UnderReplicated, Problems int
+	// Sick has the cause by the number of the sick member, and FaultyLinks by that of the peer.
+	Sick, FaultyLinks map[uint16]string
+}
 
 // Source is where a Collector gets its values.
 type Source struct {
@@ -30,6 +35,7 @@ type Collector struct {
 	source                                   Source
 	members, certExpiry, problems            *prometheus.Desc
 	unreachable, leaderless, underReplicated *prometheus.Desc
+	sick, faultyLink                         *prometheus.Desc
 }
 
 // NewCollector returns a Collector for the caller to register.
@@ -45,6 +51,8 @@ func NewCollector(s Source) *Collector {
 		unreachable:     desc("members_unreachable", "Other members from which this node receives no heartbeats."),
 		leaderless:      desc("shards_leaderless", "Shards with no leader known to this node. It refuses requests for their users."),
 		underReplicated: desc("groups_under_replicated", "Raft groups led by this node that have too few healthy replicas."),
+		sick:            desc("member_sick", "1 for each member that this node knows to be sick, by number and cause: loss, delay, flapping, broken, disk or cpu.", "member", "cause"),
+		faultyLink:      desc("link_faulty", "1 for each faulty link of this node that no sick member explains, by the other end's number and the cause: loss, delay, flapping or broken.", "member", "cause"),
 	}
 }
 
@@ -56,6 +64,8 @@ func (c *Collector) Describe(ch chan<- *prometheus.Desc) {
 	ch <- c.unreachable
 	ch <- c.leaderless
 	ch <- c.underReplicated
+	ch <- c.sick
+	ch <- c.faultyLink
 }
 
 // Collect implements prometheus.Collector. It omits the alert gauges if the loop
@@ -88,6 +98,12 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 		emit(c.unreachable, n.Unreachable)
 		emit(c.leaderless, n.Leaderless)
 		emit(c.underReplicated, n.UnderReplicated)
+		for number, cause := range n.Sick {
+			emit(c.sick, 1, strconv.Itoa(int(number)), cause)
+		}
+		for number, cause := range n.FaultyLinks {
+			emit(c.faultyLink, 1, strconv.Itoa(int(number)), cause)
+		}
 	case <-time.After(countTimeout):
 	}
 }

@@ -82,11 +82,13 @@ func problemsOf(reported []*controlpb.Problem) (all []Problem) {
 // unreachable members, replicas and shards without a leader.
 func (s Cluster) Problems() []string {
 	isOutage := slices.ContainsFunc(s.Groups, func(g RaftGroup) bool { return g.Group != 0 && !hasLeader(s, g) })
-	var causes, effects []string
+	var sick, causes, effects []string
 	for _, m := range s.Members {
 		for _, p := range slices.Concat(m.Problems, m.stateProblems()) {
 			repeatsSummary := isOutage && strings.Contains(p.Cause, NoLeaderYet)
-			if p.Kind != NotReady {
+			if p.isSickness() {
+				sick = append(sick, m.describe(p))
+			} else if p.Kind != NotReady {
 				causes = append(causes, m.describe(p))
 			} else if !repeatsSummary {
 				effects = append(effects, m.describe(p))
@@ -96,7 +98,7 @@ func (s Cluster) Problems() []string {
 	for _, z := range s.ShortZones {
 		effects = append(effects, z.problem())
 	}
-	return append(causes, effects...)
+	return slices.Concat(sick, causes, effects)
 }
 
 func (m Member) describe(p Problem) string {

@@ -68,7 +68,7 @@ type Member struct {
 	// Standby is the node's setting. It is absent if the node does not answer.
 	Standby bool   `json:"standby,omitempty"`
 	Links   []Link `json:"links,omitempty"`
-	// Problems are the faults that the node reports about itself.
+	// Problems are the faults that the node reports about itself, and its sickness, which others may report.
 	Problems []Problem `json:"problems,omitempty"`
 	// Warnings are hazards that the operator may have chosen. They leave the cluster OK.
 	Warnings []Problem `json:"warnings,omitempty"`
@@ -127,6 +127,7 @@ func Of(v *control.View, reports Reports) Cluster {
 	}
 	for _, m := range v.Members {
 		member := s.memberOf(m, reports[m.Node])
+		member.addSickness(v, reports)
 		member.Media = mediaOf(v, reports[m.Node].GetMedia())
 		member.Traffic = trafficOf(reports[m.Node].GetTraffic())
 		s.FullyReplicated = s.FullyReplicated && member.Media.Replicated()

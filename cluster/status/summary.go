@@ -35,7 +35,7 @@ func (s Cluster) Summary() string {
 	var lastUnreachable uint16
 	var isBeingRemoved bool // the last unreachable node
 	for _, m := range s.Members {
-		if !m.Answers && !s.behindBrokenLink(m.Number) {
+		if !s.runs(m) {
 			unreachable, lastUnreachable = append(unreachable, cmp.Or(m.Peer, m.Node)), m.Number
 			isBeingRemoved = m.State == control.Leaving.String()
 		}

@@ -134,7 +134,7 @@ func typeOfMetric(t *testing.T, metric string, exported []string) string {
 			return kind
 		}
 	}
-	if name == "rookery_peer_round_trip_seconds" {
+	if slices.Contains([]string{"rookery_peer_round_trip_seconds", "rookery_cluster_member_sick", "rookery_cluster_link_faulty"}, name) {
 		return "gauge"
 	}
 	if !strings.HasSuffix(name, "_total") {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 	"testing/cryptotest"
+	"time"
 
 	"github.com/rookery-im/rookery/cluster/placement/balance"
 	"github.com/rookery-im/rookery/cluster/rebalance"
@@ -63,7 +64,9 @@ func (w *world) hasDrains() bool { return w.theme == drains || w.theme == repair
 
 func (n *node) load() route.Load {
 	draining := n.drain != nil
-	return route.Load{Standby: n.isStandby(), Draining: draining, Degraded: draining}
+	load := route.Load{Standby: n.isStandby(), Draining: draining, Degraded: draining, CPU: route.Reading{Wait: time.Duration(n.cpuWait) * time.Microsecond}}
+	load.Sync.Wait, load.Sync.Excused = n.set.SyncTime()
+	return load
 }
 
 // planDrain drains a node. It then restarts, even with sessions left, or is undrained.
@@ -135,7 +138,7 @@ func (g shardGateway) checkRedirected(user string) {
 // rebalance runs the real Rebalancer, which knows no detours, and holds shards back as node does.
 func (n *node) rebalance() {
 	if n.rebalancer == nil {
-		n.rebalancer = rebalance.New(n.name, n.set, n.routing.hub.Handicap, slog.New(slog.DiscardHandler))
+		n.rebalancer = rebalance.New(n.name, n.set, n.routing.hub, slog.New(slog.DiscardHandler))
 		n.rebalancer.Busy = n.awaitsDevices
 	}
 

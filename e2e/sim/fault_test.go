@@ -23,6 +23,7 @@ const (
 	newcomerStops           // while it replaces a dead node
 	drains                  // nodes drain, while others crash, join and go
 	repairDuringDrain       // a node dies during a long drain
+	sickNode                // a node half works, or all are slow alike
 )
 
 // plan draws the faults of the run: what, when, and for how long. The script is
@@ -40,6 +41,9 @@ func (w *world) plan() {
 	case everything, oneMistake:
 	case brokenLink:
 		w.planBrokenLink()
+		return
+	case sickNode:
+		w.planSickness()
 		return
 	case lossDuringMove:
 		w.planLossDuringMove()

@@ -20,7 +20,7 @@ const (
 	flapsFrom    = 20 * second
 	flapEvery    = 8 * second // half of it up, half down
 	healsAt      = flapsFrom + 2*flapEvery
-	returnedBy   = healsAt + micros(route.LinkTrustedAfter/1000) + 3*second
+	returnedBy   = healsAt + micros(route.TrustedAfter/1000) + 3*second
 )
 
 func (n *node) isStandby() bool { return n.number == n.world.shape.standby }
@@ -121,12 +121,13 @@ func (w *world) planBrokenLink() {
 		w.expectBrokenLinks(nil)
 	})
 
-	// If a's other link breaks next, only b can lead, although its own link is not trusted yet.
+	// If a's other link breaks next, a is sick. Once its first link is trusted again, b leads, and serves a's clients too.
 	if amongThree := w.shape.gateway == 4 && max(a.number, b.number) <= 3; amongThree {
 		c, from := w.nodes[6-a.number-b.number], start+healsAt+6*second
-		w.during(from, from+servedWithin, func() { w.net.isolate(a.number, c.number, true) }, w.net.heal, "%v and %v lose each other", a, c)
-		w.expectProgress(from + servedWithin - millisecond)
-		start += 6*second + servedWithin
+		lasts := route.TrustedAfter.Microseconds() + 5*second
+		w.during(from, from+lasts, func() { w.net.isolate(a.number, c.number, true) }, w.net.heal, "%v and %v lose each other", a, c)
+		w.expectProgress(from + lasts - millisecond)
+		start += 6*second + lasts
 	}
 	w.at(start+returnedBy, w.expectPreferredLeaders)
 	w.shape.chaos = start + returnedBy + second - w.now
@@ -135,8 +136,7 @@ func (w *world) planBrokenLink() {
 func (w *world) expectBrokenLinks(want map[int]int) {
 	got := map[int]int{}
 	for _, n := range w.nodes[1:] {
-		down, _ := n.routing.exchange.BrokenLinks()
-		for _, peer := range down {
+		for _, peer := range n.routing.exchange.BrokenLinks() {
 			got[n.number] += int(peer)
 		}
 	}

@@ -14,6 +14,8 @@ type network struct {
 	// slow delays everything between two nodes; loss is in a thousand.
 	slow map[[2]int]micros
 	loss int
+	// streams has the directions on which packets are lost beneath TCP.
+	streams map[[2]int]*stream
 	// late: one in so many hears late that a process has ended; deaf: nobody hears.
 	late int
 	deaf bool
@@ -36,7 +38,7 @@ type carried struct{ do, lost func() }
 const linkBound = 512
 
 func newNetwork(w *world) *network {
-	return &network{world: w, cut: map[[2]int]bool{}, links: map[[2]int]*link{}, said: map[[2]int]micros{}, slow: map[[2]int]micros{}, late: 8}
+	return &network{world: w, cut: map[[2]int]bool{}, links: map[[2]int]*link{}, said: map[[2]int]micros{}, slow: map[[2]int]micros{}, late: 8, streams: map[[2]int]*stream{}}
 }
 
 func (n *network) delay(from, to int) micros {
@@ -48,7 +50,7 @@ func (n *network) delay(from, to int) micros {
 	if w.chance(50) {
 		d = w.between(millisecond, 60*millisecond)
 	}
-	return d + n.slow[[2]int{from, to}]
+	return d + n.slow[[2]int{from, to}] + n.retransmissions(from, to)
 }
 
 // loose sends a message that may never arrive.
@@ -65,6 +67,9 @@ func (n *network) loose(from, to int, do func()) {
 	incarnation := w.nodes[to].incarnation
 	for range times {
 		at := w.now + n.delay(from, to)
+		if w.theme == sickNode { // as over TCP; a reordered append would delay a send by a heartbeat
+			at = max(at, n.said[[2]int{from, to}])
+		}
 		n.said[[2]int{from, to}] = max(n.said[[2]int{from, to}], at)
 		w.at(at, func() {
 			if t := w.nodes[to]; t.up && t.incarnation == incarnation && !n.cut[[2]int{from, to}] {
@@ -188,5 +193,6 @@ func (n *network) isolate(a, b int, both bool) {
 func (n *network) heal() {
 	clear(n.cut)
 	clear(n.slow)
+	clear(n.streams)
 	n.loss = 0
 }

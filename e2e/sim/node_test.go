@@ -48,6 +48,7 @@ type node struct {
 	kept    []byte // the view of the cluster
 	skew    int64  // milliseconds that its wall clock is ahead
 	slow    micros
+	cpuWait micros // what its process measures while it is starved
 	// ahead: rows on the disk may be ahead of the log up to this index, per
 	// shard, because a checkpoint that was not recorded wrote some.
 	ahead map[uint32]uint64
@@ -74,6 +75,7 @@ type node struct {
 	raft, host  micros // next ticks
 	sweep       micros
 	moves       micros
+	syncBegan   micros // of the sync that is about to end; see diskClock
 	lately      lately
 	drain       *drain                // nil unless it drains
 	rebalancer  *rebalance.Rebalancer // only in runs with drains
@@ -144,7 +146,7 @@ func (n *node) open() (err error) {
 			n.durable.opened(r.shard, g.Replica())
 			return r, nil
 		},
-		Bootstrap: n.bootstrap, Send: n.send, Rows: snapshots{n.rows}, SendSnapshot: n.ship, Retire: n.retire, OnLead: func(id uint32) { n.routing.port(id).BecameLeader(id) }, Holders: func(id uint32) []string { return wanted(n.agent.view, id) }, Now: w.mono, Offload: n.offload,
+		Bootstrap: n.bootstrap, Send: n.send, Rows: snapshots{n.rows}, SendSnapshot: n.ship, Retire: n.retire, OnLead: func(id uint32) { n.routing.port(id).BecameLeader(id) }, Holders: func(id uint32) []string { return wanted(n.agent.view, id) }, Now: n.diskClock, Offload: n.offload,
 		CheckpointEvery: 1500 * time.Millisecond,
 		Metrics:         w.fence.metrics.shard,
 		FollowersMayLag: func(group uint32) bool { return group != placement.Control },
@@ -188,7 +190,7 @@ func (n *node) sendBatch(node string, batch []byte) {
 func (n *node) offload(work shard.Work, run func()) {
 	w := n.world
 	incarnation := n.incarnation
-	takes := n.slow
+	takes, began := n.slow, w.now
 	switch {
 	case work == shard.WorkCheckpoint:
 		takes += w.between(5*millisecond, 400*millisecond)
@@ -210,10 +212,21 @@ func (n *node) offload(work shard.Work, run func()) {
 				n.note("checkpoint is written")
 			} else {
 				w.stats.syncs++
+				n.syncBegan = began
 			}
 			run()
 		}
 	})
+}
+
+// diskClock is the clock of the node's Raft groups. A simulated sync does all its work at its end,
+// so its first look at the clock gets the time at which it began.
+func (n *node) diskClock() time.Time {
+	now := n.world.mono()
+	if n.syncBegan != 0 {
+		now, n.syncBegan = now.Add(time.Duration(n.syncBegan-n.world.now)*time.Microsecond), 0
+	}
+	return now
 }
 
 func (n *node) note(format string, args ...any) { n.world.note(n.number, format, args...) }
@@ -491,8 +504,11 @@ func (c cache) Scan(prefix, from []byte, fn func(key, value []byte) bool) error 
 // loader ends its reads after a delay, in any order.
 type loader struct{ *replica }
 
-// Busy implements host.Loader.
-func (l loader) Busy() bool { return !l.node.world.healed && l.node.world.chance(16) }
+// Busy implements host.Loader. It refuses sends, which a story of a sick node would blame on that node.
+func (l loader) Busy() bool {
+	w := l.node.world
+	return !w.healed && w.theme != sickNode && w.chance(16)
+}
 
 // Read implements host.Loader.
 func (l loader) Read(_ []byte, _ bool, work func(host.Reader), done func()) {

@@ -32,7 +32,7 @@ func newRouting(n *node) *routing {
 	o.hub = route.NewHub(route.Config{
 		Incarnation: uint64(n.incarnation), ShardOf: n.world.shardOf,
 		Now: n.world.mono, Transport: peerTransport{n}, Members: memberList{n}, Clocks: n.clocks(),
-		Load:    n.load,
+		Load: n.load, SampleLink: n.sampleLink,
 		Relayed: func(number uint16) bool { return number != 0 && int(number) == n.world.shape.gateway },
 	}, slices.Repeat([]route.Loop{loop}, n.loops()), n.loops())
 	o.hub.With(func(x *route.Router) { o.exchange = x })

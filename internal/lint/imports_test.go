@@ -85,7 +85,7 @@ var confined = []struct {
 	{"github.com/hanwen/go-fuse/v2", []string{"e2e/faultfs"}, "a file system that forgets is mounted by tests"},
 	{"github.com/HdrHistogram/hdrhistogram-go", []string{"bench"}, "latencies are recorded by the load generator"},
 	{"gonum.org/v1/plot", []string{"bench"}, "charts are the report's"},
-	{"golang.org/x/sys/unix", []string{"transport/poll", "transport/admission", "transport/admin", "persistence", "cmd", "e2e", "internal/processor", "cluster/clock", "internal/simsock", "bench/machine"}, "system calls: the time asleep in cluster/clock, sockets in transport/poll and admission, the owner of a socket in transport/admin, files in persistence, the descriptor limit in cmd, hosts of its own in e2e, how a process gives way in internal/processor, the page cache in bench/machine"},
+	{"golang.org/x/sys/unix", []string{"transport/poll", "transport/admission", "transport/admin", "persistence", "cmd", "e2e", "internal/processor", "cluster/clock", "cluster/peer", "internal/simsock", "bench/machine"}, "system calls: the time asleep in cluster/clock, lost packets in cluster/peer, sockets in transport/poll and admission, the owner of a socket in transport/admin, files in persistence, the descriptor limit in cmd, hosts of its own in e2e, how a process gives way in internal/processor, the page cache in bench/machine"},
 	{"golang.org/x/sys/windows", []string{"client", "internal/atomicfile"}, "file locks and durable renames on Windows"},
 	{"golang.org/x/image", []string{"client/internal/picture"}, "the SDK reads WebP; the server never decodes an image"},
 	{"golang.org/x/mod", []string{"internal/lint"}, "the go command's own rules for what a module may contain"},

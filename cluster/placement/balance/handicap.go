@@ -6,16 +6,17 @@ import (
 )
 
 // Handicap is the set of reasons for which other nodes should lead in a node's place. The replica
-// with the lowest value leads. Each node announces its own, so all leaders follow the same order,
+// with the lowest value leads. All nodes derive it from the same heartbeats, so all leaders follow the same order,
 // and no two of them pass a group back and forth.
 type Handicap uint8
 
 // The reasons, from the mildest to the worst.
 const (
-	Standby    Handicap = 1 << iota // it serves everybody, but from far away
-	Degraded                        // it is draining, or has a fault such as a bad clock or disk
-	BrokenLink                      // some running node cannot reach it, or lately could not
-	LinkDown                        // that link is down now
+	Standby      Handicap = 1 << iota // it serves everybody, but from far away
+	Degraded                          // it is draining, or has a fault such as a bad clock or disk
+	Slow                              // its disk or CPU is much slower than those of the others
+	BrokenLink                        // its link with a running node is faulty, or lately was
+	SeveralLinks                      // so is another of its links
 )
 
 // LeaderOrder returns a group's nodes by rising handicap, and otherwise in order. If the first has a

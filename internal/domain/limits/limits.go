@@ -205,7 +205,7 @@ const (
 // Replicas.
 const (
 	Moving         = 8  // Raft groups that one node rebalances at a time
-	MovingUrgently = 64 // the same behind a broken link, where users wait for each change of leader
+	MovingUrgently = 64 // the same on a sick node or behind a faulty link, where users wait for each change of leader
 )
 
 // Raft log.

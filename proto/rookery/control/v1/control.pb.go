@@ -2602,6 +2602,8 @@ type Report struct {
 	Problems []*Problem        `protobuf:"bytes,40,rep,name=problems,proto3" json:"problems,omitempty"`
 	// warnings are hazards that the operator may have chosen. They are sent as problems are.
 	Warnings []*Problem `protobuf:"bytes,41,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	// sick has the members that the node knows to be sick, because those may be unable to answer. It is sent as problems are.
+	Sick []*SickMember `protobuf:"bytes,42,rep,name=sick,proto3" json:"sick,omitempty"`
 	// backup is absent where the node has no schedule.
 	Backup        *BackupReport `protobuf:"bytes,50,opt,name=backup,proto3" json:"backup,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2711,6 +2713,13 @@ func (x *Report) GetProblems() []*Problem {
 func (x *Report) GetWarnings() []*Problem {
 	if x != nil {
 		return x.Warnings
+	}
+	return nil
+}
+
+func (x *Report) GetSick() []*SickMember {
+	if x != nil {
+		return x.Sick
 	}
 	return nil
 }
@@ -2852,6 +2861,67 @@ func (x *Link) GetBroken() bool {
 	return false
 }
 
+// SickMember is a member that runs, but so badly that other nodes lead in its place.
+type SickMember struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Number        uint32                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
+	Problem       *Problem               `protobuf:"bytes,2,opt,name=problem,proto3" json:"problem,omitempty"`
+	Recovering    bool                   `protobuf:"varint,3,opt,name=recovering,proto3" json:"recovering,omitempty"` // the problem is only a warning
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SickMember) Reset() {
+	*x = SickMember{}
+	mi := &file_rookery_control_v1_control_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SickMember) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SickMember) ProtoMessage() {}
+
+func (x *SickMember) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_control_v1_control_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SickMember.ProtoReflect.Descriptor instead.
+func (*SickMember) Descriptor() ([]byte, []int) {
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *SickMember) GetNumber() uint32 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *SickMember) GetProblem() *Problem {
+	if x != nil {
+		return x.Problem
+	}
+	return nil
+}
+
+func (x *SickMember) GetRecovering() bool {
+	if x != nil {
+		return x.Recovering
+	}
+	return false
+}
+
 // Problem is something about a node that needs the operator.
 type Problem struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2865,7 +2935,7 @@ type Problem struct {
 
 func (x *Problem) Reset() {
 	*x = Problem{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[28]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2877,7 +2947,7 @@ func (x *Problem) String() string {
 func (*Problem) ProtoMessage() {}
 
 func (x *Problem) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[28]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2890,7 +2960,7 @@ func (x *Problem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Problem.ProtoReflect.Descriptor instead.
 func (*Problem) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{28}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Problem) GetKind() string {
@@ -2940,7 +3010,7 @@ type Traffic struct {
 
 func (x *Traffic) Reset() {
 	*x = Traffic{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[29]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2952,7 +3022,7 @@ func (x *Traffic) String() string {
 func (*Traffic) ProtoMessage() {}
 
 func (x *Traffic) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[29]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2965,7 +3035,7 @@ func (x *Traffic) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Traffic.ProtoReflect.Descriptor instead.
 func (*Traffic) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{29}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Traffic) GetStarted() uint64 {
@@ -3048,7 +3118,7 @@ type MediaReport struct {
 
 func (x *MediaReport) Reset() {
 	*x = MediaReport{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[30]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3060,7 +3130,7 @@ func (x *MediaReport) String() string {
 func (*MediaReport) ProtoMessage() {}
 
 func (x *MediaReport) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[30]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3073,7 +3143,7 @@ func (x *MediaReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MediaReport.ProtoReflect.Descriptor instead.
 func (*MediaReport) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{30}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *MediaReport) GetFiles() uint64 {
@@ -3122,7 +3192,7 @@ type Levels struct {
 
 func (x *Levels) Reset() {
 	*x = Levels{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[31]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3134,7 +3204,7 @@ func (x *Levels) String() string {
 func (*Levels) ProtoMessage() {}
 
 func (x *Levels) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[31]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3147,7 +3217,7 @@ func (x *Levels) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Levels.ProtoReflect.Descriptor instead.
 func (*Levels) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{31}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Levels) GetSupported() uint32 {
@@ -3177,7 +3247,7 @@ type RaftGroup struct {
 
 func (x *RaftGroup) Reset() {
 	*x = RaftGroup{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[32]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3189,7 +3259,7 @@ func (x *RaftGroup) String() string {
 func (*RaftGroup) ProtoMessage() {}
 
 func (x *RaftGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[32]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3202,7 +3272,7 @@ func (x *RaftGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaftGroup.ProtoReflect.Descriptor instead.
 func (*RaftGroup) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{32}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *RaftGroup) GetGroup() uint32 {
@@ -3255,7 +3325,7 @@ type Configuration struct {
 
 func (x *Configuration) Reset() {
 	*x = Configuration{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[33]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3267,7 +3337,7 @@ func (x *Configuration) String() string {
 func (*Configuration) ProtoMessage() {}
 
 func (x *Configuration) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[33]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3280,7 +3350,7 @@ func (x *Configuration) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Configuration.ProtoReflect.Descriptor instead.
 func (*Configuration) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{33}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Configuration) GetGroup() uint32 {
@@ -3333,7 +3403,7 @@ type Replica struct {
 
 func (x *Replica) Reset() {
 	*x = Replica{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[34]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3345,7 +3415,7 @@ func (x *Replica) String() string {
 func (*Replica) ProtoMessage() {}
 
 func (x *Replica) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[34]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3358,7 +3428,7 @@ func (x *Replica) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replica.ProtoReflect.Descriptor instead.
 func (*Replica) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{34}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Replica) GetNode() string {
@@ -3612,7 +3682,7 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\aremoved\x18F \x01(\v2\x1a.rookery.control.v1.MemberR\aremoved\x12)\n" +
 	"\x10settings_version\x18< \x01(\x04R\x0fsettingsVersion\x12\x15\n" +
 	"\x05clock\x18\xa0\x01 \x01(\x04R\x05clock\x12&\n" +
-	"\x0esaved_settings\x18\xa5\x01 \x01(\x04R\rsavedSettings\"\xb1\x05\n" +
+	"\x0esaved_settings\x18\xa5\x01 \x01(\x04R\rsavedSettings\"\xe5\x05\n" +
 	"\x06Report\x123\n" +
 	"\x05leads\x18\x01 \x03(\v2\x1d.rookery.control.v1.RaftGroupR\x05leads\x12\x14\n" +
 	"\x05holds\x18\x02 \x03(\rR\x05holds\x122\n" +
@@ -3625,7 +3695,8 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\x05links\x18# \x03(\v2\x18.rookery.control.v1.LinkR\x05links\x12\x18\n" +
 	"\astandby\x18$ \x01(\bR\astandby\x127\n" +
 	"\bproblems\x18( \x03(\v2\x1b.rookery.control.v1.ProblemR\bproblems\x127\n" +
-	"\bwarnings\x18) \x03(\v2\x1b.rookery.control.v1.ProblemR\bwarnings\x128\n" +
+	"\bwarnings\x18) \x03(\v2\x1b.rookery.control.v1.ProblemR\bwarnings\x122\n" +
+	"\x04sick\x18* \x03(\v2\x1e.rookery.control.v1.SickMemberR\x04sick\x128\n" +
 	"\x06backup\x182 \x01(\v2 .rookery.control.v1.BackupReportR\x06backup\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
@@ -3639,7 +3710,14 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\x02to\x18\x01 \x01(\rR\x02to\x12\x1d\n" +
 	"\n" +
 	"round_trip\x18\x02 \x01(\x03R\troundTrip\x12\x16\n" +
-	"\x06broken\x18\x03 \x01(\bR\x06broken\"h\n" +
+	"\x06broken\x18\x03 \x01(\bR\x06broken\"{\n" +
+	"\n" +
+	"SickMember\x12\x16\n" +
+	"\x06number\x18\x01 \x01(\rR\x06number\x125\n" +
+	"\aproblem\x18\x02 \x01(\v2\x1b.rookery.control.v1.ProblemR\aproblem\x12\x1e\n" +
+	"\n" +
+	"recovering\x18\x03 \x01(\bR\n" +
+	"recovering\"h\n" +
 	"\aProblem\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x14\n" +
 	"\x05cause\x18\x02 \x01(\tR\x05cause\x12\x12\n" +
@@ -3712,7 +3790,7 @@ func file_rookery_control_v1_control_proto_rawDescGZIP() []byte {
 }
 
 var file_rookery_control_v1_control_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_rookery_control_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
+var file_rookery_control_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
 var file_rookery_control_v1_control_proto_goTypes = []any{
 	(MemberState)(0),      // 0: rookery.control.v1.MemberState
 	(Outcome)(0),          // 1: rookery.control.v1.Outcome
@@ -3744,27 +3822,28 @@ var file_rookery_control_v1_control_proto_goTypes = []any{
 	(*Report)(nil),        // 27: rookery.control.v1.Report
 	(*BackupReport)(nil),  // 28: rookery.control.v1.BackupReport
 	(*Link)(nil),          // 29: rookery.control.v1.Link
-	(*Problem)(nil),       // 30: rookery.control.v1.Problem
-	(*Traffic)(nil),       // 31: rookery.control.v1.Traffic
-	(*MediaReport)(nil),   // 32: rookery.control.v1.MediaReport
-	(*Levels)(nil),        // 33: rookery.control.v1.Levels
-	(*RaftGroup)(nil),     // 34: rookery.control.v1.RaftGroup
-	(*Configuration)(nil), // 35: rookery.control.v1.Configuration
-	(*Replica)(nil),       // 36: rookery.control.v1.Replica
-	nil,                   // 37: rookery.control.v1.Settings.ValuesEntry
-	nil,                   // 38: rookery.control.v1.Settings.RememberedEntry
-	nil,                   // 39: rookery.control.v1.Stated.ValuesEntry
-	nil,                   // 40: rookery.control.v1.Member.InheritedEntry
-	nil,                   // 41: rookery.control.v1.Report.SettingsEntry
+	(*SickMember)(nil),    // 30: rookery.control.v1.SickMember
+	(*Problem)(nil),       // 31: rookery.control.v1.Problem
+	(*Traffic)(nil),       // 32: rookery.control.v1.Traffic
+	(*MediaReport)(nil),   // 33: rookery.control.v1.MediaReport
+	(*Levels)(nil),        // 34: rookery.control.v1.Levels
+	(*RaftGroup)(nil),     // 35: rookery.control.v1.RaftGroup
+	(*Configuration)(nil), // 36: rookery.control.v1.Configuration
+	(*Replica)(nil),       // 37: rookery.control.v1.Replica
+	nil,                   // 38: rookery.control.v1.Settings.ValuesEntry
+	nil,                   // 39: rookery.control.v1.Settings.RememberedEntry
+	nil,                   // 40: rookery.control.v1.Stated.ValuesEntry
+	nil,                   // 41: rookery.control.v1.Member.InheritedEntry
+	nil,                   // 42: rookery.control.v1.Report.SettingsEntry
 }
 var file_rookery_control_v1_control_proto_depIdxs = []int32{
-	37, // 0: rookery.control.v1.Settings.values:type_name -> rookery.control.v1.Settings.ValuesEntry
-	38, // 1: rookery.control.v1.Settings.remembered:type_name -> rookery.control.v1.Settings.RememberedEntry
-	39, // 2: rookery.control.v1.Stated.values:type_name -> rookery.control.v1.Stated.ValuesEntry
+	38, // 0: rookery.control.v1.Settings.values:type_name -> rookery.control.v1.Settings.ValuesEntry
+	39, // 1: rookery.control.v1.Settings.remembered:type_name -> rookery.control.v1.Settings.RememberedEntry
+	40, // 2: rookery.control.v1.Stated.values:type_name -> rookery.control.v1.Stated.ValuesEntry
 	0,  // 3: rookery.control.v1.Member.state:type_name -> rookery.control.v1.MemberState
 	12, // 4: rookery.control.v1.Member.limits:type_name -> rookery.control.v1.Limits
 	10, // 5: rookery.control.v1.Member.stated:type_name -> rookery.control.v1.Stated
-	40, // 6: rookery.control.v1.Member.inherited:type_name -> rookery.control.v1.Member.InheritedEntry
+	41, // 6: rookery.control.v1.Member.inherited:type_name -> rookery.control.v1.Member.InheritedEntry
 	11, // 7: rookery.control.v1.View.members:type_name -> rookery.control.v1.Member
 	13, // 8: rookery.control.v1.View.groups:type_name -> rookery.control.v1.Placement
 	3,  // 9: rookery.control.v1.View.keys:type_name -> rookery.control.v1.SigningKey
@@ -3796,24 +3875,26 @@ var file_rookery_control_v1_control_proto_depIdxs = []int32{
 	27, // 35: rookery.control.v1.Response.report:type_name -> rookery.control.v1.Report
 	5,  // 36: rookery.control.v1.Response.api_keys:type_name -> rookery.control.v1.APIKey
 	11, // 37: rookery.control.v1.Response.removed:type_name -> rookery.control.v1.Member
-	34, // 38: rookery.control.v1.Report.leads:type_name -> rookery.control.v1.RaftGroup
-	33, // 39: rookery.control.v1.Report.levels:type_name -> rookery.control.v1.Levels
-	35, // 40: rookery.control.v1.Report.follows:type_name -> rookery.control.v1.Configuration
-	32, // 41: rookery.control.v1.Report.media:type_name -> rookery.control.v1.MediaReport
-	41, // 42: rookery.control.v1.Report.settings:type_name -> rookery.control.v1.Report.SettingsEntry
-	31, // 43: rookery.control.v1.Report.traffic:type_name -> rookery.control.v1.Traffic
+	35, // 38: rookery.control.v1.Report.leads:type_name -> rookery.control.v1.RaftGroup
+	34, // 39: rookery.control.v1.Report.levels:type_name -> rookery.control.v1.Levels
+	36, // 40: rookery.control.v1.Report.follows:type_name -> rookery.control.v1.Configuration
+	33, // 41: rookery.control.v1.Report.media:type_name -> rookery.control.v1.MediaReport
+	42, // 42: rookery.control.v1.Report.settings:type_name -> rookery.control.v1.Report.SettingsEntry
+	32, // 43: rookery.control.v1.Report.traffic:type_name -> rookery.control.v1.Traffic
 	29, // 44: rookery.control.v1.Report.links:type_name -> rookery.control.v1.Link
-	30, // 45: rookery.control.v1.Report.problems:type_name -> rookery.control.v1.Problem
-	30, // 46: rookery.control.v1.Report.warnings:type_name -> rookery.control.v1.Problem
-	28, // 47: rookery.control.v1.Report.backup:type_name -> rookery.control.v1.BackupReport
-	36, // 48: rookery.control.v1.RaftGroup.replicas:type_name -> rookery.control.v1.Replica
-	8,  // 49: rookery.control.v1.Settings.RememberedEntry.value:type_name -> rookery.control.v1.Remembered
-	9,  // 50: rookery.control.v1.Member.InheritedEntry.value:type_name -> rookery.control.v1.Inherited
-	51, // [51:51] is the sub-list for method output_type
-	51, // [51:51] is the sub-list for method input_type
-	51, // [51:51] is the sub-list for extension type_name
-	51, // [51:51] is the sub-list for extension extendee
-	0,  // [0:51] is the sub-list for field type_name
+	31, // 45: rookery.control.v1.Report.problems:type_name -> rookery.control.v1.Problem
+	31, // 46: rookery.control.v1.Report.warnings:type_name -> rookery.control.v1.Problem
+	30, // 47: rookery.control.v1.Report.sick:type_name -> rookery.control.v1.SickMember
+	28, // 48: rookery.control.v1.Report.backup:type_name -> rookery.control.v1.BackupReport
+	31, // 49: rookery.control.v1.SickMember.problem:type_name -> rookery.control.v1.Problem
+	37, // 50: rookery.control.v1.RaftGroup.replicas:type_name -> rookery.control.v1.Replica
+	8,  // 51: rookery.control.v1.Settings.RememberedEntry.value:type_name -> rookery.control.v1.Remembered
+	9,  // 52: rookery.control.v1.Member.InheritedEntry.value:type_name -> rookery.control.v1.Inherited
+	53, // [53:53] is the sub-list for method output_type
+	53, // [53:53] is the sub-list for method input_type
+	53, // [53:53] is the sub-list for extension type_name
+	53, // [53:53] is the sub-list for extension extendee
+	0,  // [0:53] is the sub-list for field type_name
 }
 
 func init() { file_rookery_control_v1_control_proto_init() }
@@ -3861,7 +3942,7 @@ func file_rookery_control_v1_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_control_v1_control_proto_rawDesc), len(file_rookery_control_v1_control_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   40,
+			NumMessages:   41,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -137,6 +137,68 @@ func (RelayMessage_Kind) EnumDescriptor() ([]byte, []int) {
 	return file_rookery_wire_v1_wire_proto_rawDescGZIP(), []int{10, 0}
 }
 
+// A later cause explains the symptoms of an earlier one.
+type Finding_Cause int32
+
+const (
+	Finding_NONE     Finding_Cause = 0
+	Finding_BROKEN   Finding_Cause = 1
+	Finding_FLAPPING Finding_Cause = 2
+	Finding_DELAY    Finding_Cause = 3
+	Finding_LOSS     Finding_Cause = 4
+	Finding_DISK     Finding_Cause = 5
+	Finding_CPU      Finding_Cause = 6
+)
+
+// Enum value maps for Finding_Cause.
+var (
+	Finding_Cause_name = map[int32]string{
+		0: "NONE",
+		1: "BROKEN",
+		2: "FLAPPING",
+		3: "DELAY",
+		4: "LOSS",
+		5: "DISK",
+		6: "CPU",
+	}
+	Finding_Cause_value = map[string]int32{
+		"NONE":     0,
+		"BROKEN":   1,
+		"FLAPPING": 2,
+		"DELAY":    3,
+		"LOSS":     4,
+		"DISK":     5,
+		"CPU":      6,
+	}
+)
+
+func (x Finding_Cause) Enum() *Finding_Cause {
+	p := new(Finding_Cause)
+	*p = x
+	return p
+}
+
+func (x Finding_Cause) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Finding_Cause) Descriptor() protoreflect.EnumDescriptor {
+	return file_rookery_wire_v1_wire_proto_enumTypes[2].Descriptor()
+}
+
+func (Finding_Cause) Type() protoreflect.EnumType {
+	return &file_rookery_wire_v1_wire_proto_enumTypes[2]
+}
+
+func (x Finding_Cause) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Finding_Cause.Descriptor instead.
+func (Finding_Cause) EnumDescriptor() ([]byte, []int) {
+	return file_rookery_wire_v1_wire_proto_rawDescGZIP(), []int{14, 0}
+}
+
 // Requests carries a gateway's inputs for the actors of another node, in order.
 type Requests struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1618,10 +1680,12 @@ type Links struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The numbers of the members whose heartbeats do not arrive, sorted. A gateway lists only data nodes.
 	Unheard []uint32 `protobuf:"varint,1,rep,packed,name=unheard,proto3" json:"unheard,omitempty"`
-	// Its link with a running node is broken, or was lately, so other nodes should lead.
+	// Its link with a running node is faulty, or was lately, so other nodes should lead.
 	Broken bool `protobuf:"varint,2,opt,name=broken,proto3" json:"broken,omitempty"`
-	// Such a link is down now.
-	Down          bool `protobuf:"varint,3,opt,name=down,proto3" json:"down,omitempty"`
+	// Even the nodes that set only broken should lead in its place.
+	Down bool `protobuf:"varint,3,opt,name=down,proto3" json:"down,omitempty"`
+	// Release 0.9 does not send it.
+	Health        *Health `protobuf:"bytes,4,opt,name=health,proto3" json:"health,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1677,6 +1741,158 @@ func (x *Links) GetDown() bool {
 	return false
 }
 
+func (x *Links) GetHealth() *Health {
+	if x != nil {
+		return x.Health
+	}
+	return nil
+}
+
+// Health is what a node has measured of itself and of its links.
+type Health struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The faulty links, by the number of the peer.
+	Links []*Finding `protobuf:"bytes,1,rep,name=links,proto3" json:"links,omitempty"`
+	// Absent unless the node's disk or CPU is much slower than those of the others.
+	Slow *Finding `protobuf:"bytes,2,opt,name=slow,proto3" json:"slow,omitempty"`
+	// The typical time of a sync of its log, in milliseconds.
+	SyncTime uint32 `protobuf:"varint,3,opt,name=sync_time,json=syncTime,proto3" json:"sync_time,omitempty"`
+	// The typical wait for a processor, in milliseconds.
+	CpuWait uint32 `protobuf:"varint,4,opt,name=cpu_wait,json=cpuWait,proto3" json:"cpu_wait,omitempty"`
+	// The peers that have lately been silent without restarting, sorted.
+	Unsteady      []uint32 `protobuf:"varint,5,rep,packed,name=unsteady,proto3" json:"unsteady,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Health) Reset() {
+	*x = Health{}
+	mi := &file_rookery_wire_v1_wire_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Health) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Health) ProtoMessage() {}
+
+func (x *Health) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_wire_v1_wire_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Health.ProtoReflect.Descriptor instead.
+func (*Health) Descriptor() ([]byte, []int) {
+	return file_rookery_wire_v1_wire_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *Health) GetLinks() []*Finding {
+	if x != nil {
+		return x.Links
+	}
+	return nil
+}
+
+func (x *Health) GetSlow() *Finding {
+	if x != nil {
+		return x.Slow
+	}
+	return nil
+}
+
+func (x *Health) GetSyncTime() uint32 {
+	if x != nil {
+		return x.SyncTime
+	}
+	return 0
+}
+
+func (x *Health) GetCpuWait() uint32 {
+	if x != nil {
+		return x.CpuWait
+	}
+	return 0
+}
+
+func (x *Health) GetUnsteady() []uint32 {
+	if x != nil {
+		return x.Unsteady
+	}
+	return nil
+}
+
+// Finding is a fault that is present, or was so lately that it may return.
+type Finding struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Cause Finding_Cause          `protobuf:"varint,1,opt,name=cause,proto3,enum=rookery.wire.v1.Finding_Cause" json:"cause,omitempty"`
+	// The fault seems to be over.
+	Recovering bool `protobuf:"varint,2,opt,name=recovering,proto3" json:"recovering,omitempty"`
+	// The other end, if the fault is in a link.
+	Peer          uint32 `protobuf:"varint,3,opt,name=peer,proto3" json:"peer,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Finding) Reset() {
+	*x = Finding{}
+	mi := &file_rookery_wire_v1_wire_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Finding) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Finding) ProtoMessage() {}
+
+func (x *Finding) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_wire_v1_wire_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Finding.ProtoReflect.Descriptor instead.
+func (*Finding) Descriptor() ([]byte, []int) {
+	return file_rookery_wire_v1_wire_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *Finding) GetCause() Finding_Cause {
+	if x != nil {
+		return x.Cause
+	}
+	return Finding_NONE
+}
+
+func (x *Finding) GetRecovering() bool {
+	if x != nil {
+		return x.Recovering
+	}
+	return false
+}
+
+func (x *Finding) GetPeer() uint32 {
+	if x != nil {
+		return x.Peer
+	}
+	return 0
+}
+
 // GatewayLoad repeats a part of another node's Heartbeat.
 type GatewayLoad struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
@@ -1691,7 +1907,7 @@ type GatewayLoad struct {
 
 func (x *GatewayLoad) Reset() {
 	*x = GatewayLoad{}
-	mi := &file_rookery_wire_v1_wire_proto_msgTypes[13]
+	mi := &file_rookery_wire_v1_wire_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1703,7 +1919,7 @@ func (x *GatewayLoad) String() string {
 func (*GatewayLoad) ProtoMessage() {}
 
 func (x *GatewayLoad) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_wire_v1_wire_proto_msgTypes[13]
+	mi := &file_rookery_wire_v1_wire_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1716,7 +1932,7 @@ func (x *GatewayLoad) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GatewayLoad.ProtoReflect.Descriptor instead.
 func (*GatewayLoad) Descriptor() ([]byte, []int) {
-	return file_rookery_wire_v1_wire_proto_rawDescGZIP(), []int{13}
+	return file_rookery_wire_v1_wire_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *GatewayLoad) GetNumber() uint32 {
@@ -1879,11 +2095,33 @@ const file_rookery_wire_v1_wire_proto_rawDesc = "" +
 	"\x06drains\x18\x11 \x01(\rR\x06drains\x12\x1d\n" +
 	"\n" +
 	"disk_level\x18\x1e \x01(\rR\tdiskLevel\x12#\n" +
-	"\revent_backlog\x18\x1f \x01(\bR\feventBacklog\"M\n" +
+	"\revent_backlog\x18\x1f \x01(\bR\feventBacklog\"~\n" +
 	"\x05Links\x12\x18\n" +
 	"\aunheard\x18\x01 \x03(\rR\aunheard\x12\x16\n" +
 	"\x06broken\x18\x02 \x01(\bR\x06broken\x12\x12\n" +
-	"\x04down\x18\x03 \x01(\bR\x04down\"\xa1\x01\n" +
+	"\x04down\x18\x03 \x01(\bR\x04down\x12/\n" +
+	"\x06health\x18\x04 \x01(\v2\x17.rookery.wire.v1.HealthR\x06health\"\xba\x01\n" +
+	"\x06Health\x12.\n" +
+	"\x05links\x18\x01 \x03(\v2\x18.rookery.wire.v1.FindingR\x05links\x12,\n" +
+	"\x04slow\x18\x02 \x01(\v2\x18.rookery.wire.v1.FindingR\x04slow\x12\x1b\n" +
+	"\tsync_time\x18\x03 \x01(\rR\bsyncTime\x12\x19\n" +
+	"\bcpu_wait\x18\x04 \x01(\rR\acpuWait\x12\x1a\n" +
+	"\bunsteady\x18\x05 \x03(\rR\bunsteady\"\xc8\x01\n" +
+	"\aFinding\x124\n" +
+	"\x05cause\x18\x01 \x01(\x0e2\x1e.rookery.wire.v1.Finding.CauseR\x05cause\x12\x1e\n" +
+	"\n" +
+	"recovering\x18\x02 \x01(\bR\n" +
+	"recovering\x12\x12\n" +
+	"\x04peer\x18\x03 \x01(\rR\x04peer\"S\n" +
+	"\x05Cause\x12\b\n" +
+	"\x04NONE\x10\x00\x12\n" +
+	"\n" +
+	"\x06BROKEN\x10\x01\x12\f\n" +
+	"\bFLAPPING\x10\x02\x12\t\n" +
+	"\x05DELAY\x10\x03\x12\b\n" +
+	"\x04LOSS\x10\x04\x12\b\n" +
+	"\x04DISK\x10\x05\x12\a\n" +
+	"\x03CPU\x10\x06\"\xa1\x01\n" +
 	"\vGatewayLoad\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\rR\x06number\x12 \n" +
 	"\vconnections\x18\x02 \x01(\rR\vconnections\x12\x10\n" +
@@ -1904,112 +2142,119 @@ func file_rookery_wire_v1_wire_proto_rawDescGZIP() []byte {
 	return file_rookery_wire_v1_wire_proto_rawDescData
 }
 
-var file_rookery_wire_v1_wire_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_rookery_wire_v1_wire_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
+var file_rookery_wire_v1_wire_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
+var file_rookery_wire_v1_wire_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
 var file_rookery_wire_v1_wire_proto_goTypes = []any{
 	(Rejected_Kind)(0),       // 0: rookery.wire.v1.Rejected.Kind
 	(RelayMessage_Kind)(0),   // 1: rookery.wire.v1.RelayMessage.Kind
-	(*Requests)(nil),         // 2: rookery.wire.v1.Requests
-	(*Request)(nil),          // 3: rookery.wire.v1.Request
-	(*Deliveries)(nil),       // 4: rookery.wire.v1.Deliveries
-	(*Delivery)(nil),         // 5: rookery.wire.v1.Delivery
-	(*Lost)(nil),             // 6: rookery.wire.v1.Lost
-	(*Unknown)(nil),          // 7: rookery.wire.v1.Unknown
-	(*Left)(nil),             // 8: rookery.wire.v1.Left
-	(*Rejected)(nil),         // 9: rookery.wire.v1.Rejected
-	(*Resync)(nil),           // 10: rookery.wire.v1.Resync
-	(*RelayBatch)(nil),       // 11: rookery.wire.v1.RelayBatch
-	(*RelayMessage)(nil),     // 12: rookery.wire.v1.RelayMessage
-	(*Heartbeat)(nil),        // 13: rookery.wire.v1.Heartbeat
-	(*Links)(nil),            // 14: rookery.wire.v1.Links
-	(*GatewayLoad)(nil),      // 15: rookery.wire.v1.GatewayLoad
-	(*v1.Send)(nil),          // 16: rookery.node.v1.Send
-	(*v1.Ack)(nil),           // 17: rookery.node.v1.Ack
-	(*v1.Pull)(nil),          // 18: rookery.node.v1.Pull
-	(*v1.Read)(nil),          // 19: rookery.node.v1.Read
-	(*v1.Attach)(nil),        // 20: rookery.node.v1.Attach
-	(*v1.Detach)(nil),        // 21: rookery.node.v1.Detach
-	(*v1.Typing)(nil),        // 22: rookery.node.v1.Typing
-	(*v1.Signal)(nil),        // 23: rookery.node.v1.Signal
-	(*v1.Watch)(nil),         // 24: rookery.node.v1.Watch
-	(*v1.Unwatch)(nil),       // 25: rookery.node.v1.Unwatch
-	(*v1.DevicesSeen)(nil),   // 26: rookery.node.v1.DevicesSeen
-	(*v1.Ask)(nil),           // 27: rookery.node.v1.Ask
-	(*v1.Unpark)(nil),        // 28: rookery.node.v1.Unpark
-	(*v1.ReadChannel)(nil),   // 29: rookery.node.v1.ReadChannel
-	(*v1.FollowChannel)(nil), // 30: rookery.node.v1.FollowChannel
-	(*v1.Roll)(nil),          // 31: rookery.node.v1.Roll
-	(*v1.Sent)(nil),          // 32: rookery.node.v1.Sent
-	(*v1.Push)(nil),          // 33: rookery.node.v1.Push
-	(*v1.Refused)(nil),       // 34: rookery.node.v1.Refused
-	(*v1.Page)(nil),          // 35: rookery.node.v1.Page
-	(*v1.Attached)(nil),      // 36: rookery.node.v1.Attached
-	(*v1.Kick)(nil),          // 37: rookery.node.v1.Kick
-	(*v1.Devices)(nil),       // 38: rookery.node.v1.Devices
-	(*v1.Presence)(nil),      // 39: rookery.node.v1.Presence
-	(*v1.Notice)(nil),        // 40: rookery.node.v1.Notice
-	(*v1.Ring)(nil),          // 41: rookery.node.v1.Ring
-	(*v1.Answer)(nil),        // 42: rookery.node.v1.Answer
-	(*v1.Woken)(nil),         // 43: rookery.node.v1.Woken
-	(*v1.Detached)(nil),      // 44: rookery.node.v1.Detached
-	(*v1.ChannelPage)(nil),   // 45: rookery.node.v1.ChannelPage
-	(*v1.ChannelUpdate)(nil), // 46: rookery.node.v1.ChannelUpdate
-	(*v1.RollCall)(nil),      // 47: rookery.node.v1.RollCall
-	(*v1.Hurry)(nil),         // 48: rookery.node.v1.Hurry
-	(*v11.Step)(nil),         // 49: rookery.store.v1.Step
+	(Finding_Cause)(0),       // 2: rookery.wire.v1.Finding.Cause
+	(*Requests)(nil),         // 3: rookery.wire.v1.Requests
+	(*Request)(nil),          // 4: rookery.wire.v1.Request
+	(*Deliveries)(nil),       // 5: rookery.wire.v1.Deliveries
+	(*Delivery)(nil),         // 6: rookery.wire.v1.Delivery
+	(*Lost)(nil),             // 7: rookery.wire.v1.Lost
+	(*Unknown)(nil),          // 8: rookery.wire.v1.Unknown
+	(*Left)(nil),             // 9: rookery.wire.v1.Left
+	(*Rejected)(nil),         // 10: rookery.wire.v1.Rejected
+	(*Resync)(nil),           // 11: rookery.wire.v1.Resync
+	(*RelayBatch)(nil),       // 12: rookery.wire.v1.RelayBatch
+	(*RelayMessage)(nil),     // 13: rookery.wire.v1.RelayMessage
+	(*Heartbeat)(nil),        // 14: rookery.wire.v1.Heartbeat
+	(*Links)(nil),            // 15: rookery.wire.v1.Links
+	(*Health)(nil),           // 16: rookery.wire.v1.Health
+	(*Finding)(nil),          // 17: rookery.wire.v1.Finding
+	(*GatewayLoad)(nil),      // 18: rookery.wire.v1.GatewayLoad
+	(*v1.Send)(nil),          // 19: rookery.node.v1.Send
+	(*v1.Ack)(nil),           // 20: rookery.node.v1.Ack
+	(*v1.Pull)(nil),          // 21: rookery.node.v1.Pull
+	(*v1.Read)(nil),          // 22: rookery.node.v1.Read
+	(*v1.Attach)(nil),        // 23: rookery.node.v1.Attach
+	(*v1.Detach)(nil),        // 24: rookery.node.v1.Detach
+	(*v1.Typing)(nil),        // 25: rookery.node.v1.Typing
+	(*v1.Signal)(nil),        // 26: rookery.node.v1.Signal
+	(*v1.Watch)(nil),         // 27: rookery.node.v1.Watch
+	(*v1.Unwatch)(nil),       // 28: rookery.node.v1.Unwatch
+	(*v1.DevicesSeen)(nil),   // 29: rookery.node.v1.DevicesSeen
+	(*v1.Ask)(nil),           // 30: rookery.node.v1.Ask
+	(*v1.Unpark)(nil),        // 31: rookery.node.v1.Unpark
+	(*v1.ReadChannel)(nil),   // 32: rookery.node.v1.ReadChannel
+	(*v1.FollowChannel)(nil), // 33: rookery.node.v1.FollowChannel
+	(*v1.Roll)(nil),          // 34: rookery.node.v1.Roll
+	(*v1.Sent)(nil),          // 35: rookery.node.v1.Sent
+	(*v1.Push)(nil),          // 36: rookery.node.v1.Push
+	(*v1.Refused)(nil),       // 37: rookery.node.v1.Refused
+	(*v1.Page)(nil),          // 38: rookery.node.v1.Page
+	(*v1.Attached)(nil),      // 39: rookery.node.v1.Attached
+	(*v1.Kick)(nil),          // 40: rookery.node.v1.Kick
+	(*v1.Devices)(nil),       // 41: rookery.node.v1.Devices
+	(*v1.Presence)(nil),      // 42: rookery.node.v1.Presence
+	(*v1.Notice)(nil),        // 43: rookery.node.v1.Notice
+	(*v1.Ring)(nil),          // 44: rookery.node.v1.Ring
+	(*v1.Answer)(nil),        // 45: rookery.node.v1.Answer
+	(*v1.Woken)(nil),         // 46: rookery.node.v1.Woken
+	(*v1.Detached)(nil),      // 47: rookery.node.v1.Detached
+	(*v1.ChannelPage)(nil),   // 48: rookery.node.v1.ChannelPage
+	(*v1.ChannelUpdate)(nil), // 49: rookery.node.v1.ChannelUpdate
+	(*v1.RollCall)(nil),      // 50: rookery.node.v1.RollCall
+	(*v1.Hurry)(nil),         // 51: rookery.node.v1.Hurry
+	(*v11.Step)(nil),         // 52: rookery.store.v1.Step
 }
 var file_rookery_wire_v1_wire_proto_depIdxs = []int32{
-	3,  // 0: rookery.wire.v1.Requests.requests:type_name -> rookery.wire.v1.Request
-	16, // 1: rookery.wire.v1.Request.send:type_name -> rookery.node.v1.Send
-	17, // 2: rookery.wire.v1.Request.ack:type_name -> rookery.node.v1.Ack
-	18, // 3: rookery.wire.v1.Request.pull:type_name -> rookery.node.v1.Pull
-	19, // 4: rookery.wire.v1.Request.read:type_name -> rookery.node.v1.Read
-	20, // 5: rookery.wire.v1.Request.attach:type_name -> rookery.node.v1.Attach
-	21, // 6: rookery.wire.v1.Request.detach:type_name -> rookery.node.v1.Detach
-	22, // 7: rookery.wire.v1.Request.typing:type_name -> rookery.node.v1.Typing
-	23, // 8: rookery.wire.v1.Request.signal:type_name -> rookery.node.v1.Signal
-	24, // 9: rookery.wire.v1.Request.watch:type_name -> rookery.node.v1.Watch
-	25, // 10: rookery.wire.v1.Request.unwatch:type_name -> rookery.node.v1.Unwatch
-	26, // 11: rookery.wire.v1.Request.devices_seen:type_name -> rookery.node.v1.DevicesSeen
-	27, // 12: rookery.wire.v1.Request.ask:type_name -> rookery.node.v1.Ask
-	28, // 13: rookery.wire.v1.Request.unpark:type_name -> rookery.node.v1.Unpark
-	29, // 14: rookery.wire.v1.Request.read_channel:type_name -> rookery.node.v1.ReadChannel
-	30, // 15: rookery.wire.v1.Request.follow_channel:type_name -> rookery.node.v1.FollowChannel
-	31, // 16: rookery.wire.v1.Request.roll:type_name -> rookery.node.v1.Roll
-	5,  // 17: rookery.wire.v1.Deliveries.deliveries:type_name -> rookery.wire.v1.Delivery
-	32, // 18: rookery.wire.v1.Delivery.sent:type_name -> rookery.node.v1.Sent
-	33, // 19: rookery.wire.v1.Delivery.push:type_name -> rookery.node.v1.Push
-	34, // 20: rookery.wire.v1.Delivery.refused:type_name -> rookery.node.v1.Refused
-	35, // 21: rookery.wire.v1.Delivery.page:type_name -> rookery.node.v1.Page
-	36, // 22: rookery.wire.v1.Delivery.attached:type_name -> rookery.node.v1.Attached
-	37, // 23: rookery.wire.v1.Delivery.kick:type_name -> rookery.node.v1.Kick
-	38, // 24: rookery.wire.v1.Delivery.devices:type_name -> rookery.node.v1.Devices
-	39, // 25: rookery.wire.v1.Delivery.presence:type_name -> rookery.node.v1.Presence
-	40, // 26: rookery.wire.v1.Delivery.notice:type_name -> rookery.node.v1.Notice
-	41, // 27: rookery.wire.v1.Delivery.ring:type_name -> rookery.node.v1.Ring
-	42, // 28: rookery.wire.v1.Delivery.answer:type_name -> rookery.node.v1.Answer
-	43, // 29: rookery.wire.v1.Delivery.woken:type_name -> rookery.node.v1.Woken
-	6,  // 30: rookery.wire.v1.Delivery.lost:type_name -> rookery.wire.v1.Lost
-	7,  // 31: rookery.wire.v1.Delivery.unknown:type_name -> rookery.wire.v1.Unknown
-	8,  // 32: rookery.wire.v1.Delivery.left:type_name -> rookery.wire.v1.Left
-	9,  // 33: rookery.wire.v1.Delivery.rejected:type_name -> rookery.wire.v1.Rejected
-	10, // 34: rookery.wire.v1.Delivery.resync:type_name -> rookery.wire.v1.Resync
-	44, // 35: rookery.wire.v1.Delivery.detached:type_name -> rookery.node.v1.Detached
-	45, // 36: rookery.wire.v1.Delivery.channel_page:type_name -> rookery.node.v1.ChannelPage
-	46, // 37: rookery.wire.v1.Delivery.channel_update:type_name -> rookery.node.v1.ChannelUpdate
-	47, // 38: rookery.wire.v1.Delivery.roll_call:type_name -> rookery.node.v1.RollCall
-	48, // 39: rookery.wire.v1.Delivery.hurry:type_name -> rookery.node.v1.Hurry
+	4,  // 0: rookery.wire.v1.Requests.requests:type_name -> rookery.wire.v1.Request
+	19, // 1: rookery.wire.v1.Request.send:type_name -> rookery.node.v1.Send
+	20, // 2: rookery.wire.v1.Request.ack:type_name -> rookery.node.v1.Ack
+	21, // 3: rookery.wire.v1.Request.pull:type_name -> rookery.node.v1.Pull
+	22, // 4: rookery.wire.v1.Request.read:type_name -> rookery.node.v1.Read
+	23, // 5: rookery.wire.v1.Request.attach:type_name -> rookery.node.v1.Attach
+	24, // 6: rookery.wire.v1.Request.detach:type_name -> rookery.node.v1.Detach
+	25, // 7: rookery.wire.v1.Request.typing:type_name -> rookery.node.v1.Typing
+	26, // 8: rookery.wire.v1.Request.signal:type_name -> rookery.node.v1.Signal
+	27, // 9: rookery.wire.v1.Request.watch:type_name -> rookery.node.v1.Watch
+	28, // 10: rookery.wire.v1.Request.unwatch:type_name -> rookery.node.v1.Unwatch
+	29, // 11: rookery.wire.v1.Request.devices_seen:type_name -> rookery.node.v1.DevicesSeen
+	30, // 12: rookery.wire.v1.Request.ask:type_name -> rookery.node.v1.Ask
+	31, // 13: rookery.wire.v1.Request.unpark:type_name -> rookery.node.v1.Unpark
+	32, // 14: rookery.wire.v1.Request.read_channel:type_name -> rookery.node.v1.ReadChannel
+	33, // 15: rookery.wire.v1.Request.follow_channel:type_name -> rookery.node.v1.FollowChannel
+	34, // 16: rookery.wire.v1.Request.roll:type_name -> rookery.node.v1.Roll
+	6,  // 17: rookery.wire.v1.Deliveries.deliveries:type_name -> rookery.wire.v1.Delivery
+	35, // 18: rookery.wire.v1.Delivery.sent:type_name -> rookery.node.v1.Sent
+	36, // 19: rookery.wire.v1.Delivery.push:type_name -> rookery.node.v1.Push
+	37, // 20: rookery.wire.v1.Delivery.refused:type_name -> rookery.node.v1.Refused
+	38, // 21: rookery.wire.v1.Delivery.page:type_name -> rookery.node.v1.Page
+	39, // 22: rookery.wire.v1.Delivery.attached:type_name -> rookery.node.v1.Attached
+	40, // 23: rookery.wire.v1.Delivery.kick:type_name -> rookery.node.v1.Kick
+	41, // 24: rookery.wire.v1.Delivery.devices:type_name -> rookery.node.v1.Devices
+	42, // 25: rookery.wire.v1.Delivery.presence:type_name -> rookery.node.v1.Presence
+	43, // 26: rookery.wire.v1.Delivery.notice:type_name -> rookery.node.v1.Notice
+	44, // 27: rookery.wire.v1.Delivery.ring:type_name -> rookery.node.v1.Ring
+	45, // 28: rookery.wire.v1.Delivery.answer:type_name -> rookery.node.v1.Answer
+	46, // 29: rookery.wire.v1.Delivery.woken:type_name -> rookery.node.v1.Woken
+	7,  // 30: rookery.wire.v1.Delivery.lost:type_name -> rookery.wire.v1.Lost
+	8,  // 31: rookery.wire.v1.Delivery.unknown:type_name -> rookery.wire.v1.Unknown
+	9,  // 32: rookery.wire.v1.Delivery.left:type_name -> rookery.wire.v1.Left
+	10, // 33: rookery.wire.v1.Delivery.rejected:type_name -> rookery.wire.v1.Rejected
+	11, // 34: rookery.wire.v1.Delivery.resync:type_name -> rookery.wire.v1.Resync
+	47, // 35: rookery.wire.v1.Delivery.detached:type_name -> rookery.node.v1.Detached
+	48, // 36: rookery.wire.v1.Delivery.channel_page:type_name -> rookery.node.v1.ChannelPage
+	49, // 37: rookery.wire.v1.Delivery.channel_update:type_name -> rookery.node.v1.ChannelUpdate
+	50, // 38: rookery.wire.v1.Delivery.roll_call:type_name -> rookery.node.v1.RollCall
+	51, // 39: rookery.wire.v1.Delivery.hurry:type_name -> rookery.node.v1.Hurry
 	0,  // 40: rookery.wire.v1.Rejected.kind:type_name -> rookery.wire.v1.Rejected.Kind
-	12, // 41: rookery.wire.v1.RelayBatch.messages:type_name -> rookery.wire.v1.RelayMessage
+	13, // 41: rookery.wire.v1.RelayBatch.messages:type_name -> rookery.wire.v1.RelayMessage
 	1,  // 42: rookery.wire.v1.RelayMessage.kind:type_name -> rookery.wire.v1.RelayMessage.Kind
-	49, // 43: rookery.wire.v1.RelayMessage.step:type_name -> rookery.store.v1.Step
-	15, // 44: rookery.wire.v1.Heartbeat.gateways:type_name -> rookery.wire.v1.GatewayLoad
-	14, // 45: rookery.wire.v1.Heartbeat.links:type_name -> rookery.wire.v1.Links
-	46, // [46:46] is the sub-list for method output_type
-	46, // [46:46] is the sub-list for method input_type
-	46, // [46:46] is the sub-list for extension type_name
-	46, // [46:46] is the sub-list for extension extendee
-	0,  // [0:46] is the sub-list for field type_name
+	52, // 43: rookery.wire.v1.RelayMessage.step:type_name -> rookery.store.v1.Step
+	18, // 44: rookery.wire.v1.Heartbeat.gateways:type_name -> rookery.wire.v1.GatewayLoad
+	15, // 45: rookery.wire.v1.Heartbeat.links:type_name -> rookery.wire.v1.Links
+	16, // 46: rookery.wire.v1.Links.health:type_name -> rookery.wire.v1.Health
+	17, // 47: rookery.wire.v1.Health.links:type_name -> rookery.wire.v1.Finding
+	17, // 48: rookery.wire.v1.Health.slow:type_name -> rookery.wire.v1.Finding
+	2,  // 49: rookery.wire.v1.Finding.cause:type_name -> rookery.wire.v1.Finding.Cause
+	50, // [50:50] is the sub-list for method output_type
+	50, // [50:50] is the sub-list for method input_type
+	50, // [50:50] is the sub-list for extension type_name
+	50, // [50:50] is the sub-list for extension extendee
+	0,  // [0:50] is the sub-list for field type_name
 }
 
 func init() { file_rookery_wire_v1_wire_proto_init() }
@@ -2064,8 +2309,8 @@ func file_rookery_wire_v1_wire_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_wire_v1_wire_proto_rawDesc), len(file_rookery_wire_v1_wire_proto_rawDesc)),
-			NumEnums:      2,
-			NumMessages:   14,
+			NumEnums:      3,
+			NumMessages:   16,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1,0 +1,63 @@
+package node
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/rookery-im/rookery/cluster/route"
+	"github.com/rookery-im/rookery/internal/processor"
+)
+
+// The wait for a processor is how late a sleeping goroutine wakes. The sleeps are random, so that they
+// do not fall into step with a CPU quota's period. The typical wait is the one that cpuLateSamples of
+// the last cpuSamples have reached, so a single pause does not count.
+const (
+	cpuSampleEvery             = 500 * time.Millisecond
+	cpuSamples, cpuLateSamples = 16, 6
+)
+
+// cpuWait measures how long the process waits for a processor. Any goroutine may call reading.
+type cpuWait struct {
+	waits   [cpuSamples]time.Duration
+	starved [cpuSamples]time.Duration // the same, but 0 where the process was busy with its own work
+	next    int
+	latest  atomic.Pointer[route.Reading]
+}
+
+func (c *cpuWait) run(ctx context.Context) {
+	for {
+		sleep := cpuSampleEvery/2 + rand.N(cpuSampleEvery)
+		began, used := time.Now(), processor.Time()
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(sleep):
+			c.note(sleep, time.Since(began), processor.Time()-used)
+		}
+	}
+}
+
+// note records a sleep, how long it took, and the CPU time that the process used meanwhile.
+func (c *cpuWait) note(sleep, took, used time.Duration) {
+	c.waits[c.next], c.starved[c.next] = took-sleep, 0
+	if used < took/2 {
+		c.starved[c.next] = took - sleep
+	}
+	c.next = (c.next + 1) % cpuSamples
+
+	typical := func(waits [cpuSamples]time.Duration) time.Duration {
+		slices.Sort(waits[:])
+		return waits[cpuSamples-cpuLateSamples]
+	}
+	c.latest.Store(&route.Reading{Wait: typical(c.waits), Excused: typical(c.starved) < route.SlowCPUWait})
+}
+
+func (c *cpuWait) reading() route.Reading {
+	if r := c.latest.Load(); r != nil {
+		return *r
+	}
+	return route.Reading{}
+}
