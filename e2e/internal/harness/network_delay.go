@@ -4,16 +4,31 @@ package harness
 
 import (
 	"fmt"
+	"math/rand/v2"
+	"net/netip"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
 )
 
-// MoveAway delays all packets to and from one host. The router passes them through this process,
-// because not every kernel has netem.
+// Impairment is what happens to the packets of one host.
+type Impairment struct {
+	RoundTrip       time.Duration // is added to that of each of its links
+	LossIn, LossOut int           // percent of the packets to it, and of those from it
+}
+
+// MoveAway delays all packets to and from one host.
 func (w *Network) MoveAway(host int, roundTrip time.Duration) {
+	w.T.Helper()
+	w.Divert(host)(Impairment{RoundTrip: roundTrip})
+}
+
+// Divert passes the packets to and from one host through this process, because not every kernel has
+// netem. The returned function sets what happens to them from then on.
+func (w *Network) Divert(host int) (impair func(Impairment)) {
 	w.T.Helper()
 	name, table := fmt.Sprintf("far%d", host), fmt.Sprint(100+host)
 	var device *os.File
@@ -29,11 +44,14 @@ func (w *Network) MoveAway(host int, roundTrip time.Duration) {
 	w.ip("-n", w.router(), "rule", "add", "iif", name, "lookup", "main") // the last rule counts first
 
 	var running sync.WaitGroup
-	running.Go(func() { returnPackets(device, roundTrip/2) })
+	var current atomic.Pointer[Impairment]
+	current.Store(&Impairment{})
+	running.Go(func() { returnPackets(device, netip.MustParseAddr(w.Address(host)), &current) })
 	w.T.Cleanup(func() {
 		device.Close()
 		running.Wait()
 	})
+	return func(i Impairment) { current.Store(&i) }
 }
 
 func openTUN(name string) (*os.File, error) {
@@ -53,8 +71,10 @@ func openTUN(name string) (*os.File, error) {
 	return os.NewFile(uintptr(fd), name), nil
 }
 
-// returnPackets writes each packet back after a delay, until the device is closed.
-func returnPackets(device *os.File, delay time.Duration) {
+// returnPackets writes each packet back after a delay, or drops it, until the device is closed.
+func returnPackets(device *os.File, host netip.Addr, current *atomic.Pointer[Impairment]) {
+	const sourceAt = 12 // in an IPv4 header
+	random := rand.New(rand.NewPCG(1, 2))
 	type packet struct {
 		data []byte
 		due  *time.Timer
@@ -68,7 +88,14 @@ func returnPackets(device *os.File, delay time.Duration) {
 			if err != nil {
 				return
 			}
-			queue <- packet{data[:n], time.NewTimer(delay)}
+			i := current.Load()
+			loss := i.LossIn
+			if netip.AddrFrom4([4]byte(data[sourceAt:])) == host {
+				loss = i.LossOut
+			}
+			if random.IntN(100) >= loss {
+				queue <- packet{data[:n], time.NewTimer(i.RoundTrip / 2)}
+			}
 		}
 	}()
 	for p := range queue {
