@@ -136,6 +136,23 @@ groups:
           summary: A member is unreachable, joining, lost or leaving.
           runbook_url: https://github.com/rookery-im/rookery/blob/main/docs/alerts.md#rookerymembernotready
 
+      # The range spans the moments in which a very sick member looks dead.
+      - alert: RookeryMemberSick
+        expr: max by (job, member, cause) (max_over_time(rookery_cluster_member_sick[1m])) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: Node {{ $labels.member }} is sick, with the cause {{ $labels.cause }}.
+          runbook_url: https://github.com/rookery-im/rookery/blob/main/docs/alerts.md#rookerymembersick
+
+      - alert: RookeryLinkFaulty
+        expr: max_over_time(rookery_cluster_link_faulty[1m]) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: The link between {{ $labels.instance }} and node {{ $labels.member }} is faulty, with the cause {{ $labels.cause }}.
+          runbook_url: https://github.com/rookery-im/rookery/blob/main/docs/alerts.md#rookerylinkfaulty
+
       - record: rookery:certificate_life:seconds
         labels: {certificate: node}
         expr: rookery_cluster_certificate_expires_timestamp_seconds - time()

@@ -109,6 +109,22 @@ tests:
           - {labels: '{alertname="RookeryUnderReplicated",severity="warning"}', value: 1}
           - {labels: '{alertname="RookeryUnderReplicated",severity="critical"}', value: 1}
 
+  - name: a sick node and a faulty link, each for five minutes
+    interval: 30s
+    input_series:
+      - *up
+      - *member
+      - {series: 'rookery_cluster_member_sick{member="1",cause="loss"}', values: 1 1 stale 1+0x7 stale}
+      - {series: 'rookery_cluster_link_faulty{member="4",cause="delay"}', values: 1+0x10 stale}
+    promql_expr_test:
+      - {eval_time: 1m, expr: *firing, exp_samples: []}
+      - eval_time: 3m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="RookeryMemberSick",severity="warning"}', value: 1}
+          - {labels: '{alertname="RookeryLinkFaulty",severity="warning"}', value: 1}
+      - {eval_time: 7m, expr: *firing, exp_samples: []}
+
   - name: all nodes are down, and then leave service discovery
     interval: 1m
     input_series:
