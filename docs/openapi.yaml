@@ -2690,8 +2690,8 @@ paths:
     post:
       tags: [server]
       operationId: serverPurge
-      summary: Ban a user, and remove its messages, reactions, status posts and files
-      description: The account may be deleted already. Repeating the call is safe.
+      summary: Ban a user, and remove its messages, reactions, status posts and files from the server
+      description: Devices keep the encrypted messages that they have received. The account may be deleted already. Repeating the call is safe.
       security: [{ apiKey: [] }]
       responses:
         "202":

@@ -72,7 +72,7 @@ Commands:
        [--yes]               do not ask; a script needs it
   user ban|unban ID          end a user's sessions and refuse its logins, or allow them again
        [--until 7d|TIME]     end the ban by itself, after a duration or at a time with a zone
-  user purge ID [--json]     ban a user, and remove its messages, reactions, status posts and files
+  user purge ID [--json]     ban a user, and remove its messages, reactions, status posts and files from the server
        [--wait 10m]          how long to follow that; with 0, only start it
        [--yes]               do not ask; a script needs it
   user delete ID             delete an account and its waiting messages permanently

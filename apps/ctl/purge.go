@@ -12,7 +12,8 @@ import (
 
 // purgeUser runs `rookery ctl user purge`. It follows the purge for up to --wait.
 func (c *call) purgeUser(ctx context.Context, id, path string) error {
-	cost := "bans " + id + ", and permanently removes its messages, reactions, status posts and files"
+	cost := "bans " + id + ", and permanently removes its messages, reactions, status posts and files from the server. " +
+		"Devices keep the encrypted messages that they have received, and may keep older unencrypted ones"
 	if err := c.confirm(ctx, cost, "Purge "+id+"?"); err != nil {
 		return err
 	}

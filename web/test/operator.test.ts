@@ -136,6 +136,7 @@ test("a purge needs a second click, and shows its end", async () => {
   await page.keyboard.press("Enter");
   await shows(card("Users"), /mallory.*Entries waiting/);
   await card("Users").getByRole("button", { name: "Purge…" }).click();
+  await shows(card("Users"), /Devices keep the encrypted messages/);
   await checkAppearance("purge");
   await card("Users").getByRole("button", { name: "Ban and purge" }).click();
   await shows(card("Users"), /mallory banned mallory.*Purged: 0 removed/);

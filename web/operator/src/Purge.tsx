@@ -52,7 +52,10 @@ export function Purge({ user, path, onBanned }: Props) {
       </button>
       {step !== "offered" && (
         <>
-          <p>This bans {user}, and permanently removes its messages, reactions, status posts and files.</p>
+          <p>
+            This bans {user}, and permanently removes its messages, reactions, status posts and files from the server.
+            Devices keep the encrypted messages that they have received, and may keep older unencrypted ones.
+          </p>
           <button class="button danger" disabled={step === "starting"} onClick={() => void start()}>Ban and purge</button>
         </>
       )}

@@ -67,7 +67,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Ban a user, and remove its messages, reactions, status posts and files. The account may be deleted already. Repeating the call is safe. */
+  /** Ban a user, and remove its messages, reactions, status posts and files from the server. Devices keep the encrypted messages that they have received. The account may be deleted already. Repeating the call is safe. */
   purge(id: string, options?: CallOptions): Promise<void> {
     return this.call({
       method: "POST",

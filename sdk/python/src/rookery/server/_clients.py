@@ -110,7 +110,7 @@ class ServerClient(BlockingTransport):
         self,
         id: str | UUID,
     ) -> None:
-        """Ban a user, and remove its messages, reactions, status posts and files. The account may be deleted already. Repeating the call is safe."""
+        """Ban a user, and remove its messages, reactions, status posts and files from the server. Devices keep the encrypted messages that they have received. The account may be deleted already. Repeating the call is safe."""
         self._call(NoneType, Request(
             "POST", "/users/{id:id}/purge",
             path={"id": id},
@@ -851,7 +851,7 @@ class AsyncServerClient(AsyncTransport):
         self,
         id: str | UUID,
     ) -> None:
-        """Ban a user, and remove its messages, reactions, status posts and files. The account may be deleted already. Repeating the call is safe."""
+        """Ban a user, and remove its messages, reactions, status posts and files from the server. Devices keep the encrypted messages that they have received. The account may be deleted already. Repeating the call is safe."""
         await self._call(NoneType, Request(
             "POST", "/users/{id:id}/purge",
             path={"id": id},
