@@ -167,7 +167,7 @@ story("Ben changes phones: all comes along through interruptions, and what does 
   // A look at the list keeps the reading position.
   const old = fresh.timeline.locator("article").nth(8);
   await old.evaluate((message) => message.scrollIntoView());
-  await fresh.button("Go to the newest message").waitFor();
+  await fresh.page.getByRole("button", { name: /^Go to the newest message/ }).waitFor();
   const top = async () => (await old.boundingBox())?.y ?? NaN;
   const before = await top();
   await fresh.openChat("Anna");

@@ -15,6 +15,7 @@ import { attempt, toast, toastError } from "../ui/toast";
 import { addBubble, type BubbleRow, type Row } from "./albums";
 import { Bubble } from "./Bubble";
 import { MentionButton } from "./MentionButton";
+import { ReadMarker } from "./readMarker";
 import { Scroller, type Place } from "./scroller";
 import { Streams } from "./Streams";
 
@@ -22,6 +23,8 @@ import { Streams } from "./Streams";
 const preloadDistance = 900;
 /** Messages of one sender within this time are drawn as one run. */
 const runMs = 5 * 60_000;
+/** While the user scrolls, a read mark is sent at most this often. */
+const readIntervalMs = 250;
 const sealedText = t("Earlier messages are end-to-end encrypted, so the server cannot show them to a new login. They come from the device that approves this one, or with your recovery key.");
 
 /** Where the user left each chat, and how many messages they had sent to it by then. */
@@ -40,14 +43,32 @@ export function Timeline({ chat }: { chat: string }) {
   const box = useRef<HTMLDivElement>(null);
   const scroller = useRef<Scroller | undefined>(undefined);
   const moving = useRef(false);
+  /** During a jump the view passes places that the user does not see. */
+  const jumping = useRef(false);
   const atEnd = useSignal(true);
   const [divider, setDivider] = useState<{ id: string; count: number }>();
   const [target, setTarget] = useState<{ id: string; flash: boolean; offset?: number }>();
   const shown = snapshot.value;
   const summary = chatOf(chat);
 
+  const marker = useMemo(() => new ReadMarker(), []);
+  const readTimer = useRef<ReturnType<typeof setTimeout>>(undefined);
   const readIfSeen = () => {
-    if (snapshot.peek() && scroller.current?.pinned && scroller.current.visible && document.hasFocus()) attempt(timeline.markRead());
+    const view = scroller.current;
+    const rows = snapshot.peek()?.messages.map(({ row }) => row);
+    const isWatched = view?.visible && document.hasFocus();
+    if (!rows || !isWatched || jumping.current) return;
+    if (view.pinned) return attempt(timeline.markRead());
+
+    const ids = view.idsInView;
+    const upTo = marker.advance(rows.filter(({ id }) => ids.includes(id)), chatOf(chat)?.unread ?? [], me());
+    if (upTo) attempt(timeline.markRead({ upTo }));
+  };
+  const readSoon = () => {
+    readTimer.current ??= setTimeout(() => {
+      readTimer.current = undefined;
+      readIfSeen();
+    }, readIntervalMs);
   };
   useEffect(readIfSeen, [summary?.stranger]);
   const followScroller = () => {
@@ -59,8 +80,9 @@ export function Timeline({ chat }: { chat: string }) {
   };
   const showMessage = async (id: string, flash: boolean, offset?: number) => {
     setPinned(false);
-    moving.current = true;
-    await timeline.jumpTo(id).finally(() => (moving.current = false));
+    moving.current = jumping.current = true;
+    await timeline.jumpTo(id).finally(() => (moving.current = jumping.current = false));
+    marker.noteJump();
     snapshot.value = timeline.getSnapshot();
     setTarget({ id, flash, offset });
   };
@@ -95,7 +117,6 @@ export function Timeline({ chat }: { chat: string }) {
       const resumed = place && (await getMessage(chat, place.id));
       if (resumed) return showMessage(resumed.id, false, place.offset);
       if (!wanted) await (first ? showMessage(first.id, false) : toEnd());
-      if (document.hasFocus()) await timeline.markRead();
     };
     attempt(open());
 
@@ -104,6 +125,7 @@ export function Timeline({ chat }: { chat: string }) {
       timeline.subscribe(() => snapshot.peek() && (snapshot.value = timeline.getSnapshot())),
       () => snapshot.peek() && leftAt.set(chat, { place: scroller.current?.place, sends: sendCount(chat).peek() }),
       () => resizes.disconnect(),
+      () => clearTimeout(readTimer.current),
       () => removeEventListener("focus", readIfSeen),
     ];
     return () => stops.forEach((stop) => stop());
@@ -133,7 +155,7 @@ export function Timeline({ chat }: { chat: string }) {
     if (target.flash) element?.animate({ backgroundColor: ["#2fb59c66", "#2fb59c66", "transparent"] }, 1800);
     followScroller();
   }, [target]);
-  useEffect(readIfSeen, [summary?.received, summary?.seen, atEnd.value, shown === undefined]);
+  useEffect(readIfSeen, [summary?.received, summary?.seen, atEnd.value, shown === undefined, target]);
 
   // The user's new message brings the view to the end.
   const sends = sendCount(chat).value;
@@ -147,6 +169,7 @@ export function Timeline({ chat }: { chat: string }) {
     const { current } = scroller;
     if (!current || !shown) return;
     current.scrolled(shown.hasNewer);
+    readSoon();
     if (moving.current) return;
     followScroller();
 
@@ -191,7 +214,7 @@ export function Timeline({ chat }: { chat: string }) {
       </div>
       <MentionButton chat={chat} box={box} shown={messages} />
       {!atEnd.value && (
-        <button type="button" class="icon-button to-end" aria-label={t("Go to the newest message")} onClick={() => attempt(toEnd())}>
+        <button type="button" class="icon-button to-end" aria-label={t("Go to the newest message") + (unread > 0 ? ` (${unread})` : "")} onClick={() => attempt(toEnd())}>
           <Icon name="down" />
           {unread > 0 && <span class="badge">{unread}</span>}
         </button>

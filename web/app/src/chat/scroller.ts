@@ -3,6 +3,9 @@ import { excerpt } from "../text/search";
 /** Within this many pixels of the end, the user counts as being at the end. */
 const endSlack = 32;
 
+/** A message is in view once it is this many pixels inside the view's edges. */
+const edgeMargin = 24;
+
 /** A message, and its distance in pixels from the top of the view. */
 export interface Place {
   id: string;
@@ -39,6 +42,14 @@ export class Scroller {
     const [anchor] = this.#anchors;
     if (this.pinned || !anchor) return undefined;
     return { id: anchor[0].dataset["id"] ?? "", offset: anchor[1] - this.#scrollTop };
+  }
+
+  /** The ids of the messages that are on screen. */
+  get idsInView(): string[] {
+    const [top, bottom] = [this.toTop + edgeMargin, this.toTop + this.#box.clientHeight - edgeMargin];
+    return [...this.#box.querySelectorAll<HTMLElement>(".message")]
+      .filter(({ offsetTop, offsetHeight }) => offsetTop < bottom && offsetTop + offsetHeight > top)
+      .flatMap(({ dataset }) => (dataset["album"] ?? dataset["id"] ?? "").split(" "));
   }
 
   /** Notes a scroll. Only moving up leaves the end: content that grows does not. */

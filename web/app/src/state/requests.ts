@@ -24,8 +24,9 @@ export function isRequest(chat: string): boolean {
 
 export const acceptsAsContact = (user: string) => rules.acceptsAsContact(chatOf(user));
 
+/** The user's other devices learn of an acceptance from a read mark, for which the first message is enough. */
 export async function accept(chat: string): Promise<void> {
-  await timelineOf(chat).accept();
+  await timelineOf(chat).accept({ upTo: chatOf(chat)?.unread[0] });
   publishMarks();
 }
 

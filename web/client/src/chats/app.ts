@@ -55,10 +55,17 @@ export interface AppSendOptions {
   onSaved?: () => void;
 }
 
+export interface AppReadOptions {
+  /** The order of the last message to mark as read. By default it is the newest. */
+  upTo?: number;
+}
+
 export interface AppTimeline extends Timeline {
   readonly getSnapshot: () => AppSnapshot;
   send(content: string | MessageContent, options?: AppSendOptions): Promise<string>;
   sendFile(file: Blob | Uint8Array, options: FileOptions & AppSendOptions): Promise<string>;
+  markRead(options?: AppReadOptions): Promise<void>;
+  accept(options?: AppReadOptions): Promise<void>;
 }
 
 /** The parts of open chats. */

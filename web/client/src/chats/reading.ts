@@ -8,16 +8,17 @@ import { coalesce } from "./tasks.js";
 
 const retryMs = 3000;
 
-/** Marks everything that has arrived in a chat as read. A stranger must not learn of that. */
-export async function markRead(model: Model, id: string): Promise<void> {
+/** Marks a chat's messages as read up to an order, by default all that have arrived. A stranger must not learn of that. */
+export async function markRead(model: Model, id: string, upTo = Infinity): Promise<void> {
   const unchecked = model.chats.get(id);
   if (unchecked?.newDevice && model.online) await checkOwner(model, unchecked).catch(() => undefined);
   const chat = model.chats.get(id);
-  if (chat?.newDevice) return;
-  if (!chat || chat.received <= chat.seen || isStranger(id, chat, model.me)) return;
-  await model.update(id, (stored) => markSeen(stored, chat.received));
+  if (!chat || chat.newDevice) return;
+  const order = Math.min(upTo, chat.received);
+  if (order <= chat.seen || isStranger(id, chat, model.me)) return;
+  await model.update(id, (stored) => markSeen(stored, order));
   // This comes second, so that it covers a placeholder that was replaced before the write.
-  if (!isChannel(chat) && !chat.left) model.client.read(id, chat.received);
+  if (!isChannel(chat) && !chat.left) model.client.read(id, order);
 }
 
 /** Keeps the server's counts, and so the badges, equal to the list's. */

@@ -39,11 +39,16 @@ export function acceptsAsContact(chat: Chat | undefined): boolean {
 }
 
 /** A group may have no message to mark as read, so its acceptance is a mark, which the caller shares. */
-export async function accept(model: Model, id: string, addContact: (user: string) => Promise<void>): Promise<void> {
+export async function accept(
+  model: Model,
+  id: string,
+  addContact: (user: string) => Promise<void>,
+  readUpTo?: number,
+): Promise<void> {
   if (isGroup(id)) await model.update(id, (chat) => changeMark(chat, "request", false, model.serverTime()));
   else if (acceptsAsContact(model.chats.get(id))) await addContact(id);
   await markAccepted(model, [id]);
-  await markRead(model, id);
+  await markRead(model, id, readUpTo);
 }
 
 /** Ends the requests that the user need not decide: those of blocked and known users, and of the operator's bots. */

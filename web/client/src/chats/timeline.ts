@@ -3,7 +3,7 @@ import { invalid, RookeryError } from "../errors.js";
 import { checkOptionNames, newId } from "../ids.js";
 import type { Content } from "../types.js";
 import type { FileOptions, Timeline } from "./api.js";
-import type { AppSendOptions } from "./app.js";
+import type { AppReadOptions, AppSendOptions } from "./app.js";
 import { copyOf } from "./copy.js";
 import { clearChat } from "./deleting.js";
 import type { Feed } from "./feed.js";
@@ -110,14 +110,14 @@ export function openTimeline(
     async retry(id) {
       await shownAtEnd(sender.retry(await target(id, "retry", ({ state }) => state === "failed")));
     },
-    async markRead() {
+    async markRead({ upTo }: AppReadOptions = {}) {
       await model.refresh();
-      await markRead(model, conversation);
+      await markRead(model, conversation, upTo);
       await model.refresh();
     },
-    async accept() {
-      if (!isRequest(await model.storedChat(conversation), me)) return shown(markRead(model, conversation));
-      await shown(accept(model, conversation, addContact));
+    async accept({ upTo }: AppReadOptions = {}) {
+      if (!isRequest(await model.storedChat(conversation), me)) return shown(markRead(model, conversation, upTo));
+      await shown(accept(model, conversation, addContact, upTo));
       shareMarks();
     },
     typing,
