@@ -1,9 +1,11 @@
 import { RookeryError, type Message as Accepted } from "@rookery/client";
 import { useEffect, useMemo, useState } from "preact/hooks";
-import { isSuspect, isUserId, type Message } from "../../../client/src/internal";
+import { isSuspect, type Message } from "../../../client/src/internal";
 import { onChange } from "../history/database";
 import { SearchIndex } from "../history/searchIndex";
-import { searchText } from "../text/searchText";
+import { writeTo } from "../panels/people";
+import { candidateIds } from "../panels/userIds";
+import { queryTerms, searchText } from "../text/searchText";
 import { chatList, chatSearchText, chatTitle } from "../state/chats";
 import { closePanel, openChat, searchHit } from "../state/navigation";
 import { noteHistoryOff, patiently, unknownHits } from "../state/past";
@@ -65,20 +67,28 @@ function useServerSearch(query: string, conversation?: string): ServerSearch {
   return state;
 }
 
-/** The matching messages of this device and of the server, which are undefined during the first search. */
-function useSearch(query: string, chat?: string): { messages?: Message[]; note?: string } {
-  const [found, setFound] = useState<{ messages: Message[]; hits: Accepted[] }>();
+interface Results {
+  /** They are undefined during the first search. */
+  messages?: Message[];
+  note?: string;
+  /** The messages are still those of an earlier query, or the first match may be yet to come. */
+  pending: boolean;
+}
+
+/** The matching messages of this device and of the server. */
+function useSearch(query: string, chat?: string): Results {
+  const [found, setFound] = useState<{ query: string; messages: Message[]; hits: Accepted[] }>();
   const { hits, note } = useServerSearch(query, chat);
   const index = useMemo(() => new SearchIndex(chat), [chat]);
   useEffect(() => index.follow(), [index]);
   useEffect(() => {
     const stop = new AbortController();
-    const words = searchWords(query);
+    const words = queryTerms(query);
     const search = async () => {
       const all = [...(await index.find(words, maxResults)), ...(await unknownHits(hits))];
       const messages = all.sort((a, b) => b.time - a.time).slice(0, maxResults);
       timer = undefined;
-      if (!stop.signal.aborted) setFound({ messages, hits });
+      if (!stop.signal.aborted) setFound({ query, messages, hits });
     };
     let timer: ReturnType<typeof setTimeout> | undefined = setTimeout(() => attempt(search()), 150);
     // A message that is deleted or disappears must leave the results too.
@@ -89,29 +99,27 @@ function useSearch(query: string, chat?: string): { messages?: Message[]; note?:
       clearTimeout(timer);
     };
   }, [query, chat, hits]);
-  return { messages: found?.messages.length === 0 && found.hits !== hits ? undefined : found?.messages, note };
+  const messages = found?.messages.length === 0 && found.hits !== hits ? undefined : found?.messages;
+  const awaitsServer = note === searching && messages?.length === 0;
+  return { messages, note, pending: !messages || found?.query !== query || awaitsServer };
 }
 
 export function SearchResults({ query, onOpenChat }: { query: string; onOpenChat: () => void }) {
   const words = searchWords(query);
   const chats = chatList.value.filter(({ id }) => matches(chatSearchText(id), words));
-  const { messages, note } = useSearch(query);
+  const { messages, note, pending } = useSearch(query);
   const user = query.trim();
-  const writeToUser = () => {
-    openChat(user);
-    onOpenChat();
-  };
   return (
     <>
       {chats.length > 0 && <h2 class="section-title">{t("Chats")}</h2>}
       <ChatRows chats={chats} onOpen={onOpenChat} />
       {messages && messages.length > 0 && <h2 class="section-title">{t("Messages")}</h2>}
-      <Hits messages={messages ?? []} query={query} note={note} />
+      <Hits messages={messages} query={query} note={note} pending={pending} />
       {chats.length === 0 && note !== searching && messages?.length === 0 && (
         <Empty icon="search" title={t("Nothing found")}>
           <p>{serverHistory.value ? t("No chat or message matches.") : t("No chat or message on this device matches.")}</p>
-          {isUserId(user) && (
-            <button type="button" class="button" onClick={writeToUser}>
+          {candidateIds(user).length > 0 && (
+            <button type="button" class="button" onClick={() => attempt(writeTo(user).then(onOpenChat))}>
               {t("Write to {name}", { name: user })}
             </button>
           )}
@@ -132,12 +140,17 @@ export function ChatSearch({ chat }: { chat: string }) {
 }
 
 function ChatHits({ chat, query }: { chat: string; query: string }) {
-  const { messages, note } = useSearch(query, chat);
-  return messages?.length === 0 && !note ? <Empty icon="search" title={t("Nothing found")} /> : <Hits messages={messages ?? []} query={query} note={note} inChat />;
+  const results = useSearch(query, chat);
+  return (
+    <>
+      <Hits {...results} query={query} inChat />
+      {results.messages?.length === 0 && !results.note && <Empty icon="search" title={t("Nothing found")} />}
+    </>
+  );
 }
 
-function Hits({ messages, query, note, inChat }: { messages: Message[]; query: string; note?: string; inChat?: boolean }) {
-  const [word = ""] = searchWords(query);
+function Hits({ messages = [], note, pending, query, inChat }: Results & { query: string; inChat?: boolean }) {
+  const [word = ""] = queryTerms(query);
   const open = (message: Message) => {
     // In a narrow window the results cover the conversation.
     if (inChat && !document.querySelector<HTMLElement>(".conversation")?.offsetParent) closePanel("details");
@@ -145,7 +158,7 @@ function Hits({ messages, query, note, inChat }: { messages: Message[]; query: s
     openChat(message.chat, message.id);
   };
   return (
-    <ul class="rows" aria-label={t("Matching messages")}>
+    <ul class="rows" aria-label={t("Matching messages")} aria-busy={pending}>
       {messages.map((message) => {
         const [before, match, after] = excerpt(nameMentions(searchText(message.body), message.mentions, mentionName), word);
         const sender = message.from === me() ? t("You") : nameIn(message);

@@ -151,12 +151,17 @@ export function Person({ user, hint = user }: { user: string; hint?: string }) {
 
 const PAGE = 50;
 
+/** On a checkbox, the browser would submit the form with the people who are ticked so far. */
+function ignoreEnterOnCheckbox(event: KeyboardEvent): void {
+  if (event.key === "Enter" && event.target instanceof HTMLInputElement) event.preventDefault();
+}
+
 /** Shows a long list in steps, because each row fetches a profile. */
 export function LongList<T>({ label, items, row }: { label: string; items: T[]; row: (item: T) => ComponentChildren }) {
   const [shown, setShown] = useState(PAGE);
   if (items.length === 0) return null;
   return (
-    <ul class="rows people" aria-label={label}>
+    <ul class="rows people" aria-label={label} onKeyDown={ignoreEnterOnCheckbox}>
       {items.slice(0, shown).map(row)}
       {items.length > shown && <li><ActionRow icon="down" label={t("Show more ({count})", { count: items.length - shown })} run={() => setShown(shown + PAGE)} /></li>}
     </ul>

@@ -1,10 +1,21 @@
-import { isFile, pollOf, pollSign, textOf, type Body } from "../../../client/src/internal";
+import { isFile, pollOf, pollSign, textOf, withoutMarks, type Body } from "../../../client/src/internal";
+import { searchWords } from "./search";
+
+/** The text as a bubble shows it. Most texts have no marks, and a search reads them all, so those are not parsed. */
+function asShown(text: string): string {
+  return /[*_~`]/.test(text) ? withoutMarks(text) : text;
+}
+
+/** The words and phrases of a query, to look for in a `searchText`. */
+export function queryTerms(query: string): string[] {
+  return searchWords(asShown(query));
+}
 
 /** Everything in a message that a search should find. */
 export function searchText(body: Body): string {
-  if (isFile(body)) return `${textOf(body)} ${body.media.name}`.trim();
+  if (isFile(body)) return `${asShown(textOf(body))} ${body.media.name}`.trim();
   if (body.type === "location") return [body.name, body.address].join(" ").trim();
   if (body.type === "contact") return [body.name, body.user, ...(body.phones ?? []), ...(body.emails ?? [])].join(" ").trim();
   const poll = pollOf({ body });
-  return poll ? [pollSign + poll.question, ...poll.options].join("\n") : textOf(body);
+  return poll ? [pollSign + poll.question, ...poll.options].join("\n") : asShown(textOf(body));
 }

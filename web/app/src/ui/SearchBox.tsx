@@ -1,3 +1,4 @@
+import { useLayoutEffect, useRef } from "preact/hooks";
 import { Icon } from "./Icon";
 
 interface SearchBoxProps {
@@ -10,14 +11,27 @@ interface SearchBoxProps {
   result?: string;
 }
 
+/** Marks a list that still shows the results of an earlier query. */
+const outdated = "[aria-busy=true]";
+
 /** A search field. Enter and the down arrow lead to the first result that follows it. */
 export function SearchBox({ label, query, onQuery, autofocus, maxLength = 200, result }: SearchBoxProps) {
+  const waiting = useRef<MutationObserver>(undefined);
+  useLayoutEffect(() => () => waiting.current?.disconnect(), [query]);
+  const withFirstResult = (results: Element | null | undefined, act: "click" | "focus") => {
+    waiting.current?.disconnect();
+    const first = results?.querySelector<HTMLElement>(`${result ?? ".row"}, ${outdated}`);
+    if (!results || !first?.matches(outdated)) return first?.[act]();
+    waiting.current = new MutationObserver(() => withFirstResult(results, act));
+    waiting.current.observe(results, { subtree: true, childList: true, attributeFilter: ["aria-busy"] });
+  };
+
   const onKeyDown = (event: KeyboardEvent) => {
     const box = (event.currentTarget as Element).parentElement;
-    const first = result ? box?.parentElement?.querySelector<HTMLElement>(result) : box?.nextElementSibling?.querySelector<HTMLElement>(".row");
+    const results = result ? box?.parentElement : box?.nextElementSibling;
     if (event.altKey) return;
-    if (event.key === "Enter") first?.click();
-    else if (event.key === "ArrowDown") first?.focus();
+    if (event.key === "Enter") withFirstResult(query.trim() ? results : undefined, "click");
+    else if (event.key === "ArrowDown") withFirstResult(results, "focus");
     else if (event.key === "Escape" && query) onQuery("");
     else return;
     event.preventDefault();
