@@ -1,4 +1,3 @@
-import { downloadZip } from "client-zip";
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { isFile, spanAt, withoutLocation, type Message } from "../../../../client/src/internal";
 import { model } from "../../history/database";
@@ -12,9 +11,7 @@ import { toast } from "../../ui/toast";
 import { loadFile, saveBlob } from "../files";
 import { newestMessages } from "./stored";
 import { transcriptEntry } from "./transcript";
-
-/** An archive under 4 GiB counts its entries in 16 bits, and one entry is the transcript. */
-const mostFiles = 0xffff - 2;
+import type { ZipEntry } from "./zip";
 
 /** Fetches the rest of the server's history, and reports whether it has reached the start. */
 async function fetchPast(id: string, signal: AbortSignal): Promise<boolean> {
@@ -40,19 +37,18 @@ async function exportChat(chat: string, withFiles: boolean, signal: AbortSignal)
   }
   // Messages may have been deleted during the downloads.
   const messages = (await newestMessages(chat, lasting)).reverse();
-  const entries: { name: string; input: Blob; lastModified: number }[] = [];
+  const entries: ZipEntry[] = [];
   const lines = messages.map((message) => {
     const file = files.get(message.id);
     if (!file || !isFile(message.body)) return transcriptEntry(message);
     const name = `${entries.length + 1}-${Array.from(message.body.media.name).slice(-60).join("").replace(/[/\\]/g, "_")}`;
-    entries.push({ name, input: file, lastModified: message.time });
+    entries.push({ name, file, time: message.time });
     return transcriptEntry(message, name);
   });
   const missing = withFiles ? messages.filter(({ body }) => isFile(body)).length - entries.length : 0;
   if (missing > 0) notes.push(plural(missing, "{count} file is not available, and was left out.", "{count} files are not available, and were left out."));
   const text = new Blob([[...notes, ...lines, ""].join("\n")]);
-  if (entries.length > mostFiles) throw new Error(t("the files are too large for one archive. Export the chat without them"));
-  const result = withFiles ? await downloadZip([{ name: "chat.txt", input: text }, ...entries]).blob() : text;
+  const result = withFiles ? await (await import("./zip")).zip([{ name: "chat.txt", file: text, time: Date.now() }, ...entries], signal) : text;
   signal.throwIfAborted();
   saveBlob(result, `${chatTitle(chat)}.${withFiles ? "zip" : "txt"}`);
   return notes.join(" ");
