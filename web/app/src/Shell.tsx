@@ -20,6 +20,7 @@ import { describeError } from "./text/errors";
 import { t } from "./text/language";
 import { rich } from "./text/rich";
 import { confirm } from "./ui/Dialog";
+import { keepFocus } from "./ui/focus";
 import { isShortcut } from "./ui/keys";
 import { LinksDisabled } from "./ui/Link";
 import { lazy } from "./ui/Panel";
@@ -48,6 +49,7 @@ export function Shell() {
     addEventListener("keydown", shortcut, stop);
     addEventListener("dragover", keepPage, stop);
     addEventListener("drop", keepPage, stop);
+    keepFocus(stop.signal);
     return () => stop.abort();
   }, []);
 

@@ -16,8 +16,9 @@ import { t } from "../text/language";
 import { typedMention } from "../text/mentions";
 import { onFirstClick } from "../ui/clicks";
 import { closeDialog, isDialogShown, showDialog } from "../ui/Dialog";
+import { useFittingHeight } from "../ui/fittingHeight";
 import { Icon, IconButton } from "../ui/Icon";
-import { isShortcut } from "../ui/keys";
+import { hasKeyboard, isSendKey, isShortcut } from "../ui/keys";
 import { MenuButton, type MenuItem } from "../ui/Menu";
 import { lazy } from "../ui/Panel";
 import { attempt } from "../ui/toast";
@@ -34,8 +35,6 @@ const ShareContact = lazy(() => import("./dialogs/Share").then((m) => m.ShareCon
 
 /** The server's default limit for a payload, less room for the JSON around an edit. */
 const maxTextBytes = 64_000;
-
-const hasKeyboard = () => matchMedia("(hover: hover), (pointer: none)").matches;
 
 let attaching: { dialog: VNode; files: Signal<File[]> } | undefined;
 
@@ -114,15 +113,7 @@ export function Composer({ chat }: { chat: string }) {
     // On a phone, the focus would open the keyboard over a conversation that the user came to read.
     if (hasKeyboard() || replyTo || edit) input.current?.focus();
   }, [replyTo, edit?.id, recording]);
-  useLayoutEffect(() => {
-    const area = input.current;
-    if (!area?.parentElement) return;
-    // The parent keeps its height during the measurement, so the conversation does not scroll.
-    area.parentElement.style.height = `${area.parentElement.offsetHeight}px`;
-    area.style.height = "";
-    if (text) area.style.height = `${area.scrollHeight}px`;
-    area.parentElement.style.height = "";
-  }, [text, recording]);
+  useFittingHeight(input, [text, recording]);
 
   const setText = (text: string) => {
     followCaret();
@@ -140,7 +131,7 @@ export function Composer({ chat }: { chat: string }) {
 
   const onKeyDown = (event: KeyboardEvent) => {
     if (suggestions.takeKey(event)) return event.preventDefault();
-    if (event.key === "Enter" && !event.shiftKey && (hasKeyboard() || event.ctrlKey || event.metaKey)) submit();
+    if (isSendKey(event)) submit();
     else if (event.key === "Escape" && edit) leaveEdit(chat);
     else if (event.key === "Escape") (replyTo ? cancel : leaveChat)();
     else if (event.key === "ArrowUp" && text === "" && !event.altKey) attempt(editLastMessage(chat));

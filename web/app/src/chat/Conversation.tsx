@@ -19,6 +19,7 @@ import { chatMenu, leaveChat } from "./actions";
 import { attach, Composer } from "./Composer";
 import { RequestBar } from "./RequestBar";
 import { endSelection, selection } from "./selection";
+import { StrandedDraft } from "./StrandedDraft";
 import { Timeline } from "./Timeline";
 import { Waiting } from "./Waiting";
 
@@ -28,7 +29,10 @@ const Starred = lazy(() => import("./collections/Starred").then((m) => m.Starred
 const Export = lazy(() => import("./collections").then((m) => m.Export), closeDialog);
 
 function whyMissing(id: string): string {
-  return chatOf(id)?.last ? t("This account was deleted.") : t("There is no account with the username “{id}”. Usernames are case-sensitive.", { id });
+  // A message that was never sent does not show that the account has existed.
+  const { received = 0, delivered = 0, last } = chatOf(id) ?? {};
+  const existed = received > 0 || delivered > 0 || (last !== undefined && !last.state);
+  return existed ? t("This account was deleted.") : t("There is no account with the username “{id}”. Usernames are case-sensitive.", { id });
 }
 
 export function Conversation({ id }: { id: string }) {
@@ -56,6 +60,7 @@ export function Conversation({ id }: { id: string }) {
       <RequestBar chat={id} />
       {!notice && <Refusal chat={id} />}
       <Waiting chat={id} />
+      {notice && <StrandedDraft chat={id} />}
       {selection.value ? <SelectionBar chat={id} /> : notice ? <div class="composer-notice">{notice}</div> : <Composer chat={id} />}
       {dragging && (
         <div class="drop-zone" onDragLeave={() => setDragging(false)}>

@@ -6,7 +6,7 @@ import { isStranger } from "../state/chats";
 import { removeMessage, uploadProgress } from "../state/sending";
 import { online } from "../state/session";
 import { describeError } from "../text/errors";
-import { previewSize } from "../text/files";
+import { audioName, previewSize } from "../text/files";
 import { formatDuration, formatSize } from "../text/format";
 import { t } from "../text/language";
 import { closeDialog, showDialog } from "../ui/Dialog";
@@ -178,6 +178,7 @@ function Audio({ message, media }: Props) {
     <div class="audio">
       <IconButton class="primary" icon={playing ? "pause" : "play"} label={playing ? t("Pause") : t("Play")} onClick={toggle} />
       <span class="row-text">
+        {audioName(media) && <bdi class="card-title">{media.name}</bdi>}
         <input
           type="range"
           aria-label={t("Position")}

@@ -24,7 +24,7 @@ export function ThisDevice({ help = false }: { help?: boolean }) {
   const [asking, setAsking] = useState(help);
   const reset = async () => {
     const instead = vault.peek()?.exists ? ` ${t("Your recovery key would avoid all of that.")}` : "";
-    const text = t("This logs out your other devices. Your earlier messages stay unreadable here, and your contacts see that your safety number has changed.") + instead;
+    const text = t("This logs out your other devices, which erase their chats. Your earlier messages stay unreadable here, and your contacts see that your safety number has changed.") + instead;
     if (!(await confirm(t("Reset your encryption?"), text, t("Reset")))) return;
     requireConnection();
     await client().encryption.reset();

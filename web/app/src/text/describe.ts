@@ -1,6 +1,7 @@
 // Messages as one line of text, for previews, quotes, notices and notifications.
 import type { GroupChange } from "@rookery/client";
 import { adoptedPrefix, isGroup, pollOf, pollSign, statusAudience, textOf, withoutMarks, type Message, type Readers } from "../../../client/src/internal";
+import { audioName } from "./files";
 import { formatDuration, formatList, formatPeriod } from "./format";
 import { isolate, plural, t } from "./language";
 import { nameMentions } from "./mentions";
@@ -34,7 +35,7 @@ export function describeMessage({ chat, id, body, from, protection, removed, edi
     case "video":
       return text || t("Video");
     case "audio":
-      return text || (body.media.durationMs ? t("Audio ({duration})", { duration: formatDuration(body.media.durationMs) }) : t("Audio"));
+      return text || audioName(body.media) || (body.media.durationMs ? t("Audio ({duration})", { duration: formatDuration(body.media.durationMs) }) : t("Audio"));
     case "document":
       return text || body.media.name || t("Document");
     case "location":

@@ -36,3 +36,11 @@ await test("the sentences that the app recognizes are still those of the server 
   const recognized = Array.from(source("web/app/src/recovery/problem.ts").matchAll(/includes\("(.*?)"\)/g), ([, phrase = ""]) => phrase);
   assert.deepEqual([...recognized, "the server has lost up to %d messages"].filter((phrase) => !vault.includes(phrase)), []);
 });
+
+await test("a refusal of a field names its label", () => {
+  const refusals = ["name: must be at most 128 bytes", "password: must be 8 to 256 bytes", "user: must not be a dot", "ttl: must be a duration"];
+  assert.deepEqual(
+    refusals.map((message) => describeError({ code: "invalid_argument", message })),
+    ["“Name” is too long. Please shorten it.", "“Password” is too short or too long.", "“Username” is not valid.", "That is not valid."],
+  );
+});

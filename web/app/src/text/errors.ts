@@ -64,6 +64,26 @@ const summaries = new Map([
   ["unauthenticated", t("You are not logged in.")],
 ]);
 
+/** The labels of the fields that users fill in, by the names with which the server's refusals begin. */
+const fieldLabels = new Map([
+  ["user", t("Username")],
+  ["name", t("Name")],
+  ["password", t("Password")],
+  ["new", t("New password")],
+  ["proof", t("Verification code")],
+  ["about", t("in a profile|About")],
+  ["description", t("Description")],
+  ["reason", t("Reason")],
+  ["q", t("Search")],
+]);
+
+function describeInvalidField(text: string): string | undefined {
+  const field = fieldLabels.get(/^(\w+): /.exec(text)?.[1] ?? "");
+  if (!field) return undefined;
+  if (text.includes("at most")) return t("“{field}” is too long. Please shorten it.", { field });
+  return / \d+ to \d+ bytes/.test(text) ? t("“{field}” is too short or too long.", { field }) : t("“{field}” is not valid.", { field });
+}
+
 /** The causes that have no reason of their own, by a phrase of their message. */
 export const phrases: [RegExp, string][] = [
   [/there is no such user/, t("This account does not exist.")],
@@ -89,6 +109,8 @@ export function describeError(error: unknown, fallback?: string): string {
     if (known) return asSentence(known);
   }
 
+  const invalidField = code === "invalid_argument" && describeInvalidField(text);
+  if (invalidField) return invalidField;
   const limit = code === "payload_too_large" && /^the file .*(?:at most|limit is) (\d+)/.exec(text)?.[1];
   if (limit) return t("The file is too large. The limit is {size}.", { size: formatSize(Number(limit)) });
   return phrases.find(([phrase]) => phrase.test(text))?.[1] ?? fallback ?? summaries.get(String(code)) ?? t("Something went wrong. Try again.");

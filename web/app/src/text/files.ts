@@ -1,4 +1,4 @@
-import type { MediaType } from "@rookery/client";
+import type { Media, MediaType } from "@rookery/client";
 
 const playable = /^(?:image\/(?:jpeg|png|gif|webp|avif)|(?:audio|video)\/[a-z0-9.-]+)$/;
 
@@ -13,6 +13,11 @@ export function mediaTypeOf(contentType: string): MediaType {
   if (/^image\/(?:jpeg|png|gif|webp)$/.test(contentType)) return "image";
   if (contentType.startsWith("video/")) return "video";
   return contentType.startsWith("audio/") ? "audio" : "document";
+}
+
+/** The name of an audio file. A voice message has none that its sender chose. */
+export function audioName({ name }: Media): string {
+  return /^voice\.\w+$/.test(name) ? "" : name;
 }
 
 /** The box of a picture in a bubble. It is known before the picture loads, so the conversation does not shift. */

@@ -14,3 +14,10 @@ export function ignoreComposingKeys(): void {
 export function isShortcut({ ctrlKey, metaKey, altKey, key, code }: KeyboardEvent, letter: string): boolean {
   return (ctrlKey || metaKey) && !altKey && (/^[ -~]$/.test(key) ? key.toUpperCase() === letter : code === `Key${letter}`);
 }
+
+export const hasKeyboard = () => matchMedia("(hover: hover), (pointer: none)").matches;
+
+/** Reports whether a key sends what is typed. A phone has no Shift+Enter, so there Enter begins a new line. */
+export function isSendKey({ key, shiftKey, ctrlKey, metaKey }: KeyboardEvent): boolean {
+  return key === "Enter" && !shiftKey && (hasKeyboard() || ctrlKey || metaKey);
+}

@@ -1,5 +1,5 @@
 // Makes a video fit the server's limit, or says why it cannot.
-import { client } from "../state/session";
+import { client, online } from "../state/session";
 import { formatSize } from "../text/format";
 import { t } from "../text/language";
 import type { Obstacle } from "./compress";
@@ -9,6 +9,7 @@ const patienceMs = 5000;
 const knownLimits = { video: 16_773_120, document: 104_832_000 };
 
 export async function sizeLimit(type: "video" | "document"): Promise<number> {
+  if (!online.peek()) return knownLimits[type];
   const asked = client().media.sizeLimit(type, { signal: AbortSignal.timeout(patienceMs) });
   knownLimits[type] = await asked.catch(() => knownLimits[type]);
   return knownLimits[type];

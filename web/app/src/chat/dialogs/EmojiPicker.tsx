@@ -5,6 +5,7 @@ import { findEmoji, type Emoji } from "../../text/emoji";
 import { language, t } from "../../text/language";
 import { closeDialog, Dialog } from "../../ui/Dialog";
 import { moveFocus } from "../../ui/Menu";
+import { hasKeyboard } from "../../ui/keys";
 import { SearchBox } from "../../ui/SearchBox";
 import "./emoji.css";
 
@@ -52,11 +53,10 @@ export function EmojiPicker({ onPick }: { onPick: (emoji: string) => void }) {
   };
   const found = query.trim() ? findEmoji(query, local.flat(), english.flat()) : undefined;
   // On a phone, the focus in the search field would open the keyboard over the emoji.
-  const hasKeyboard = matchMedia("(hover: hover), (pointer: none)").matches;
 
   return (
     <Dialog title={t("Emoji")} class="emoji-picker">
-      <SearchBox label={t("Search emoji")} query={query} onQuery={setQuery} autofocus={hasKeyboard} result=".emoji-set button" />
+      <SearchBox label={t("Search emoji")} query={query} onQuery={setQuery} autofocus={hasKeyboard()} result=".emoji-set button" />
       <div class="emoji-tools">
         {groups.map(([icon, name], i) => (
           <button key={name} type="button" tabIndex={-1} aria-label={name} title={name} disabled={Boolean(found)} onClick={() => list.current?.children[i]?.scrollIntoView()}>

@@ -8,7 +8,9 @@ import { formatSize } from "../../text/format";
 import { isolate, plural, t } from "../../text/language";
 import { placeWarning } from "../../text/place";
 import { closeDialog, Dialog } from "../../ui/Dialog";
+import { useFittingHeight } from "../../ui/fittingHeight";
 import { Icon, IconButton } from "../../ui/Icon";
+import { isSendKey } from "../../ui/keys";
 import { Spinner } from "../../ui/Panel";
 import { attempt, toast } from "../../ui/toast";
 import { sizeLimit } from "../../video/fit";
@@ -20,6 +22,21 @@ const maxFiles = 30;
 const maxFileBytes = 1 << 30;
 const maxCaptionBytes = 8 << 10;
 
+/** Says why the server would refuse a file, if it would. Photos and videos are reduced first, and GIFs and audio may go as documents. */
+async function whyTooLarge({ attachment: { type, file }, obstacle }: Inspected): Promise<string | undefined> {
+  const isReduced = type === "video" || (type === "image" && file.type !== "image/gif");
+  if (isReduced) return undefined;
+  const limit = await sizeLimit("document");
+  return file.size > limit ? (obstacle ?? t("The file is too large. The limit is {size}.", { size: formatSize(limit) })) : undefined;
+}
+
+/** Reports whether the server would take a file, and tells the user if not. */
+async function checkSize(item: Inspected): Promise<boolean> {
+  const reason = await whyTooLarge(item);
+  if (reason) toast(`${isolate(item.original.name)}: ${reason}`, true);
+  return !reason;
+}
+
 async function inspectAll(files: File[], asDocuments: boolean, room: number): Promise<Inspected[]> {
   if (files.length > room) toast(plural(maxFiles, "You can send {count} file at once. The others were left out.", "You can send {count} files at once. The others were left out."), true);
   const ready: Inspected[] = [];
@@ -29,9 +46,8 @@ async function inspectAll(files: File[], asDocuments: boolean, room: number): Pr
       continue;
     }
     const item = await inspect(file, asDocuments).catch(() => undefined);
-    if (item?.obstacle && file.size > (await sizeLimit("document"))) toast(`${isolate(file.name)}: ${item.obstacle}`, true);
-    else if (item) ready.push(item);
-    else toast(t("{name} cannot be read. If it is a folder, send its files or a ZIP file.", { name: file.name }), true);
+    if (!item) toast(t("{name} cannot be read. If it is a folder, send its files or a ZIP file.", { name: file.name }), true);
+    else if (await checkSize(item)) ready.push(item);
   }
   return ready;
 }
@@ -71,8 +87,14 @@ export function SendFiles({ chat, chosen, asDocuments, onFiles }: SendFilesProps
 
   const [original, setOriginal] = useState(false);
   const outgoing = kept.map((item) => (original && isVisual(item) ? { ...unchanged(item.original), revealing: true } : item));
+  useEffect(() => {
+    const largest = original ? kept.filter(isVisual).sort((a, b) => b.original.size - a.original.size)[0] : undefined;
+    if (largest) attempt(checkSize(unchanged(largest.original)).then((fits) => fits || setOriginal(false)));
+  }, [original, kept]);
 
   const { text } = draftOf(chat);
+  const caption = useRef<HTMLTextAreaElement>(null);
+  useFittingHeight(caption, [text]);
   const tooLong = new TextEncoder().encode(text).length > maxCaptionBytes;
   const revealing = outgoing.filter((item) => item.revealing).map((item) => isolate(item.original.name));
   const unfit = outgoing.filter((item) => item.obstacle);
@@ -125,6 +147,7 @@ export function SendFiles({ chat, chosen, asDocuments, onFiles }: SendFilesProps
       <form class="composer-row" onSubmit={submit}>
         <div class="composer-field">
           <textarea
+            ref={caption}
             rows={1}
             dir="auto"
             aria-label={t("Caption")}
@@ -132,7 +155,7 @@ export function SendFiles({ chat, chosen, asDocuments, onFiles }: SendFilesProps
             autofocus
             value={text}
             onInput={(event) => updateDraft(chat, { text: event.currentTarget.value })}
-            onKeyDown={(event) => event.key === "Enter" && !event.shiftKey && submit(event)}
+            onKeyDown={(event) => isSendKey(event) && submit(event)}
           />
         </div>
         <button class="icon-button primary" aria-label={t("Send")} disabled={tooLong}>

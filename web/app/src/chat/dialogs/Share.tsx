@@ -17,7 +17,7 @@ function share(chat: string, content: MessageContent): void {
   attempt(send(chat, content, takeReply(chat)));
 }
 
-function TextField({ label, value, onText, ...rest }: { label: string; value: string; onText: (text: string) => void; placeholder?: string; required?: boolean; inputMode?: "tel" | "email" }) {
+function TextField({ label, value, onText, ...rest }: { label: string; value: string; onText: (text: string) => void; placeholder?: string; required?: boolean; pattern?: string; inputMode?: "tel" | "email" }) {
   return (
     <label class="field">
       {label}
@@ -93,7 +93,7 @@ export function ShareContact({ chat }: { chat: string }) {
   return (
     <Dialog key="card" title={t("Send a contact")}>
       <form class="stack" onSubmit={submit}>
-        <TextField label={t("Name")} required value={card.name} onText={(name) => setCard({ ...card, name })} />
+        <TextField label={t("Name")} required pattern=".*\S.*" value={card.name} onText={(name) => setCard({ ...card, name })} />
         <TextField label={t("Phone (optional)")} inputMode="tel" value={card.phone} onText={(phone) => setCard({ ...card, phone })} />
         <TextField label={t("Email (optional)")} inputMode="email" value={card.email} onText={(email) => setCard({ ...card, email })} />
         <div class="actions">

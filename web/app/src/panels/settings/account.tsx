@@ -2,6 +2,7 @@ import { RookeryError, type Group, type LinkedDevice } from "@rookery/client";
 import { useEffect, useState } from "preact/hooks";
 import { deviceStatus } from "../../encryption/state";
 import { visit } from "../../login/provider";
+import { confirmLoss, mayHaveOnlyCopy } from "../../recovery/erasure";
 import { recoveredBesideOthers } from "../../recovery/state";
 import { site } from "../../site";
 import { client, deleteAccount, may, me } from "../../state/session";
@@ -33,7 +34,8 @@ export function Devices() {
   useEffect(() => client().on("devices", devices.reload), []);
   const title = (device: LinkedDevice) => device.name || t("Device {device}", { device: device.device });
   const unlink = async (device: LinkedDevice) => {
-    if (!(await confirm(t("Unlink {name}?", { name: title(device) }), unlinkWarning(device.device), t("Unlink")))) return;
+    const question = mayHaveOnlyCopy([device], devices.value ?? []) ? confirmLoss() : confirm(t("Unlink {name}?", { name: title(device) }), unlinkWarning(device.device), t("Unlink"));
+    if (!(await question)) return;
     await client().account.unlink(device.device);
     recoveredBesideOthers.value = "";
     devices.reload();
@@ -91,7 +93,10 @@ function Account() {
 export function Password() {
   const submit = async (field: (name: string) => string) => {
     if (field("new") !== field("again")) throw new Error(t("The two new passwords differ."));
-    await client().account.changePassword(field("old"), field("new"), { logoutOthers: field("others") !== "" });
+    const logoutOthers = field("others") !== "";
+    const devices = logoutOthers ? await client().account.devices() : [];
+    if (mayHaveOnlyCopy(devices.filter(({ current }) => !current), devices) && !(await confirmLoss())) return;
+    await client().account.changePassword(field("old"), field("new"), { logoutOthers });
     closeDialog();
     toast(t("Password changed"));
   };

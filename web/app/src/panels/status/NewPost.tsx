@@ -6,6 +6,7 @@ import { client, may, requireConnection } from "../../state/session";
 import { describeError } from "../../text/errors";
 import { t } from "../../text/language";
 import { closeDialog, Dialog } from "../../ui/Dialog";
+import { useFittingHeight } from "../../ui/fittingHeight";
 import { Spinner } from "../../ui/Panel";
 import { contacts, refreshLists } from "../lists";
 import { Choices, FileButton, Form, LongList, Person, useLoad } from "../parts";
@@ -25,11 +26,15 @@ export function NewPost({ posted }: { posted: () => void }) {
     setAudience(next);
     setChosen(lastChosen(next));
   };
+  const field = useRef<HTMLTextAreaElement>(null);
+  useFittingHeight(field, [text, file]);
   const url = useObjectUrl(file);
   const video = file && isVideo(file);
   const unannounced = useLoad(() => client().encryption.unannouncedContacts());
   useEffect(() => void refreshLists(), [unannounced.value?.join()]);
   const inAudience = (user: string) => audience === "all" || chosen.includes(user) === (audience === "only");
+  // The last post's list may name former contacts, who have no checkbox.
+  const listed = audience === "only" ? chosen.filter((user) => contacts.value.includes(user)) : chosen;
   const warned = unannounced.value?.filter(inAudience) ?? [];
 
   const choose = (picked: File) => {
@@ -63,7 +68,7 @@ export function NewPost({ posted }: { posted: () => void }) {
 
   const plain = !may("encrypt");
   const submit = async () => {
-    if (audience === "only" && chosen.length === 0) throw new Error(t("Choose at least one contact."));
+    if (audience === "only" && listed.length === 0) throw new Error(t("Choose at least one contact."));
     requireConnection();
     const content = file ? await upload(file) : text.trim();
     if (!content) return;
@@ -72,8 +77,8 @@ export function NewPost({ posted }: { posted: () => void }) {
       throw new Error(t("Nothing was posted. Check the contacts above, and post again."));
     }
     if (plain) await client().encryption.allowPlaintext();
-    await keepAudience(audience, chosen);
-    await client().statuses.post(content, audience === "all" || chosen.length === 0 ? {} : { [audience]: chosen });
+    await keepAudience(audience, listed);
+    await client().statuses.post(content, audience === "all" || listed.length === 0 ? {} : { [audience]: listed });
     closeDialog();
     posted();
   };
@@ -85,14 +90,14 @@ export function NewPost({ posted }: { posted: () => void }) {
         {refusal && <p class="banner" role="alert">{refusal}</p>}
         <label class="field">
           {file ? t("Caption") : t("Text")}
-          <textarea dir="auto" rows={file ? 1 : 3} maxLength={700} autofocus value={text} onInput={(event) => setText(event.currentTarget.value)} />
+          <textarea ref={field} dir="auto" rows={file ? 1 : 3} maxLength={700} autofocus value={text} onInput={(event) => setText(event.currentTarget.value)} />
         </label>
         {file ? (
           <button type="button" class="button" data-chosen onClick={remove}>{video ? t("Remove video") : t("Remove photo")}</button>
         ) : (
           <FileButton label={t("Add a photo or video")} icon="image" accept="image/*,video/*" choose={choose} />
         )}
-        {contacts.value.length === 0 ? (
+        {contacts.value.length === 0 && audience !== "only" ? (
           <p class="hint">{t("No one sees your posts until you add contacts.")}</p>
         ) : (
           <Choices legend={t("Who can see it")} value={audience} choose={switchTo} options={{ all: t("My contacts"), except: t("My contacts except…"), only: t("Only…") }} />

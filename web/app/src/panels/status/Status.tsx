@@ -1,5 +1,6 @@
 import type { StatusPost } from "@rookery/client";
 import { useState } from "preact/hooks";
+import { deviceStatus } from "../../encryption/state";
 import { accountPrefix, client, me } from "../../state/session";
 import { formatWhen } from "../../text/format";
 import { plural, t } from "../../text/language";
@@ -16,11 +17,16 @@ const VIEWED = `${accountPrefix}viewed`;
 
 const isReadable = ({ protection }: StatusPost) => protection !== "unreadable";
 
+/** A post's key goes to those who are contacts when it is posted. An approved device that lacks the key was not among the readers. */
+function isListed(post: StatusPost): boolean {
+  return isReadable(post) || post.user === me() || deviceStatus.value?.approved === false;
+}
+
 export function Status() {
   const posts = useLoad(() => client().statuses.list());
   const [viewed, setViewed] = useState(() => localStorage.getItem(VIEWED)?.split(" ") ?? []);
   const byUser = new Map<string, StatusPost[]>();
-  for (const post of posts.value ?? []) byUser.set(post.user, [...(byUser.get(post.user) ?? []), post]);
+  for (const post of posts.value?.filter(isListed) ?? []) byUser.set(post.user, [...(byUser.get(post.user) ?? []), post]);
 
   const mark = (id: string) =>
     setViewed((old) => {

@@ -1,0 +1,32 @@
+// A device that is logged out erases its chats, and may have the only copy of them.
+import type { LinkedDevice } from "@rookery/client";
+import { deviceStatus } from "../encryption/state";
+import { may, serverHistory } from "../state/session";
+import { t } from "../text/language";
+import { receivings } from "../transfer/state";
+import { confirm } from "../ui/Dialog";
+import { vault } from "./state";
+
+const awaitsApproval = () => may("encrypt") && deviceStatus.peek()?.approved === false;
+
+/** Reports whether the chats of these other devices may be neither here, nor in a backup that this device can open. */
+export function mayHaveOnlyCopy(others: LinkedDevice[], all: LinkedDevice[]): boolean {
+  const serverHasAll = serverHistory.peek() && !may("encrypt");
+  if (others.length === 0 || serverHasAll) return false;
+  if (awaitsApproval()) return true;
+
+  // An approval without the history sends a file too, but not as a numbered transfer.
+  const hasHistory = receivings.all().some(({ id, finished, incomplete }) => id !== 0 && finished && !incomplete);
+  const linkedHere = all.find(({ current }) => current)?.linkedAt ?? Infinity;
+  return !hasHistory && !vault.peek()?.active && others.some(({ linkedAt }) => linkedAt < linkedHere);
+}
+
+/** Asks in place of the usual question, if `mayHaveOnlyCopy` holds. */
+export function confirmLoss(): Promise<boolean> {
+  const text = [
+    t("A device that is logged out erases its chats."),
+    t("This browser lacks your earlier chats, so that may be the only copy. Without a recovery key, you lose them for good."),
+    awaitsApproval() && t("To keep them, first approve this browser on your other device."),
+  ];
+  return confirm(t("Erase the only copy of your chats?"), text.filter(Boolean).join(" "), t("Erase the chats"));
+}
