@@ -214,7 +214,7 @@ export function Timeline({ chat }: { chat: string }) {
       </div>
       <MentionButton chat={chat} box={box} shown={messages} />
       {!atEnd.value && (
-        <button type="button" class="icon-button to-end" aria-label={t("Go to the newest message") + (unread > 0 ? ` (${unread})` : "")} onClick={() => attempt(toEnd())}>
+        <button type="button" class="icon-button to-end" aria-label={t("Go to the newest message") + (unread > 0 ? `: ${plural(unread, "{count} unread message", "{count} unread messages")}` : "")} onClick={() => attempt(toEnd())}>
           <Icon name="down" />
           {unread > 0 && <span class="badge">{unread}</span>}
         </button>
