@@ -3,26 +3,60 @@ package client
 import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
+
+	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 )
 
-// safetyNumberField holds Draft.SafetyNumber in a stored Send, and Error.SafetyNumber in a stored Error. The number
-// is no part of the protocol, so the schema lacks the field, and protobuf keeps it as an unknown one.
-const safetyNumberField = 1000
+// These fields are stored with a Send or an Error, and are no part of the protocol. So the schema lacks them, and
+// protobuf keeps them as unknown fields.
+const (
+	safetyNumberField = 1000 // Draft.SafetyNumber or Error.SafetyNumber; release 0.9 reads it only as the first field
+	lifetimeField     = 1001 // Draft.Lifetime
+)
+
+func addLocalField(m proto.Message, id protowire.Number, value []byte) {
+	if len(value) > 0 {
+		fields := protowire.AppendTag(m.ProtoReflect().GetUnknown(), id, protowire.BytesType)
+		m.ProtoReflect().SetUnknown(protowire.AppendBytes(fields, value))
+	}
+}
+
+func localField(fields []byte, wanted protowire.Number) []byte {
+	for len(fields) > 0 {
+		id, kind, size := protowire.ConsumeField(fields)
+		if size < 0 {
+			break
+		}
+		if id == wanted && kind == protowire.BytesType {
+			value, _ := protowire.ConsumeBytes(fields[protowire.SizeTag(id):])
+			return value
+		}
+		fields = fields[size:]
+	}
+	return nil
+}
+
+func localFields(m proto.Message) []byte { return m.ProtoReflect().GetUnknown() }
 
 func setSafetyNumber(m proto.Message, number string) {
-	var field []byte
-	if number != "" {
-		field = protowire.AppendString(protowire.AppendTag(nil, safetyNumberField, protowire.BytesType), number)
-	}
-	m.ProtoReflect().SetUnknown(field)
+	addLocalField(m, safetyNumberField, []byte(number))
 }
 
 func safetyNumberOf(m proto.Message) string {
-	field := m.ProtoReflect().GetUnknown()
-	id, kind, size := protowire.ConsumeTag(field)
-	if id != safetyNumberField || kind != protowire.BytesType {
-		return ""
+	return string(localField(localFields(m), safetyNumberField))
+}
+
+func setLifetime(s *clientpb.Send, t Timer) {
+	value, _ := proto.Marshal(&clientpb.Lifetime{Seconds: t.Seconds, Time: uint64(t.Time)}) // numbers cannot fail
+	addLocalField(s, lifetimeField, value)
+}
+
+func storedLifetime(fields []byte) Timer {
+	value := localField(fields, lifetimeField)
+	if value == nil {
+		return Timer{}
 	}
-	number, _ := protowire.ConsumeString(field[size:])
-	return number
+	var l clientpb.Lifetime
+	_ = proto.Unmarshal(value, &l) // setLifetime has encoded it
+	return lifetimeOf(&l)
 }

@@ -101,12 +101,14 @@ func (q *queue) isLive(t *task) bool {
 
 // end returns when the message disappears or its sender's TTL ends, or 0.
 func (t *task) end() Time {
-	m := t.Message
-	if t.Timer == nil || *t.Timer == 0 {
-		return m.Expires
+	m, end := t.Message, t.Message.Expires
+	for _, seconds := range []*uint32{t.Timer, &m.Lifetime.Seconds} {
+		if seconds != nil && *seconds > 0 {
+			disappears := m.Time + Time(*seconds)*1000<<16
+			end = min(disappears, cmp.Or(end, disappears))
+		}
 	}
-	disappears := m.Time + Time(*t.Timer)*1000<<16
-	return min(disappears, cmp.Or(m.Expires, disappears))
+	return end
 }
 
 // expire removes the stored messages that have disappeared, or whose TTL has ended.

@@ -26,6 +26,8 @@ type Post struct {
 	Mentions []string
 	// RemovedBy is as in Message.
 	RemovedBy string
+	// Lifetime is as in Message.
+	Lifetime Timer
 }
 
 // Unsubscribed is an Event: the server has ended or refused a subscription, and the client
@@ -87,6 +89,7 @@ func postOf(p *clientpb.Post) *Post {
 	return &Post{
 		Group: p.GetGroup(), Order: p.GetOrder(), ID: p.GetId(), From: deviceOf(p.GetFrom()),
 		Time: Time(p.GetTime()), Kind: kind(p.GetKind()), ReplyTo: p.GetReplyTo(), Payload: p.GetPayload(), Mentions: p.GetMentions(), RemovedBy: p.GetRemovedBy(),
+		Lifetime: lifetimeOf(p.GetLifetime()),
 	}
 }
 

@@ -152,7 +152,7 @@ func (c *cipher) Seal(s *clientpb.Send, queuedAt time.Time) (*clientpb.Send, *cl
 	sealed := c.machine.Encrypt(e2ee.Outgoing{
 		ID: s.GetId(), To: e2ee.Conversation(conversation(s.GetTo())), Kind: int32(kind(s.GetKind())), ReplyTo: s.GetReplyTo(),
 		Payload: s.GetPayload(), Mentions: s.GetMentions(), TTLMs: s.GetTtl().AsDuration().Milliseconds(), QueuedAt: queuedAt.UnixMilli(),
-		SafetyNumber: safetyNumberOf(s),
+		SafetyNumber: safetyNumberOf(s), Lifetime: storedLifetime(localFields(s)).lifetime(),
 	})
 	switch {
 	case sealed.Wait:
@@ -162,12 +162,12 @@ func (c *cipher) Seal(s *clientpb.Send, queuedAt time.Time) (*clientpb.Send, *cl
 		_, refusal := refuse(e.Code, e.Reason, e.Message)
 		setSafetyNumber(refusal, sealed.Refusal.SafetyNumber)
 		return nil, refusal
-	case !sealed.Encrypted && sealed.Epoch == 0 && safetyNumberOf(s) == "":
+	case !sealed.Encrypted && sealed.Epoch == 0 && len(localFields(s)) == 0:
 		return s, nil
 	case !sealed.Encrypted:
 		wire := proto.CloneOf(s)
 		wire.Epoch = sealed.Epoch
-		setSafetyNumber(wire, "")
+		wire.ProtoReflect().SetUnknown(nil)
 		return wire, nil
 	}
 	wire := &clientpb.Send{Id: s.GetId(), To: s.GetTo(), Kind: clientpb.Kind(sealed.Kind), Payload: sealed.Payload, Ttl: s.GetTtl(), Push: s.GetPush(), Epoch: sealed.Epoch}
@@ -227,6 +227,7 @@ func (c *cipher) Receive(e core.Event) (core.Event, bool) {
 			ID: e.GetId(), From: e2ee.Address(deviceOf(e.GetFrom())), Conversation: e2ee.Conversation(conversation(e.GetConversation())),
 			Kind: int32(kind(e.GetKind())), ReplyTo: e.GetReplyTo(), Payload: e.GetPayload(), Order: e.GetOrder(),
 			Mentions: e.GetMentions(), RemovedBy: e.GetRemovedBy(), TimeMs: Time(e.GetTime()).Wall().UnixMilli(),
+			Lifetime: lifetimeOf(e.GetLifetime()).lifetime(),
 		}
 		frame.Body = &clientpb.ServerFrame_Deliver{Deliver: &clientpb.Deliver{Seq: e.GetSeq(), Order: e.GetOrder(), Time: e.GetTime(), Expires: e.GetExpires(), FirstDevice: e.GetFirstDevice()}}
 	case *clientpb.GroupEvent:
@@ -322,6 +323,7 @@ func (c *cipher) Peek(i int) core.Event {
 		Seq: d.GetSeq(), ID: in.ID, From: Device(in.From), Conversation: Conversation(in.Conversation), Order: d.GetOrder(), Time: Time(d.GetTime()),
 		Kind: Kind(in.Kind), ReplyTo: in.ReplyTo, Payload: in.Payload, Protection: protection(item.Protection), Replaces: item.Replaces,
 		Mentions: in.Mentions, RemovedBy: in.RemovedBy, Expires: Time(d.GetExpires()), FirstDevice: d.GetFirstDevice(),
+		Lifetime: Timer{in.Lifetime.Seconds, Time(in.Lifetime.Time)},
 	}
 }
 

@@ -131,7 +131,7 @@ func draft(s *clientpb.Send) Draft {
 	d := Draft{
 		ID: s.GetId(), To: conversation(s.GetTo()), Kind: kind(s.GetKind()), Payload: bytes.Clone(s.GetPayload()), ReplyTo: s.GetReplyTo(),
 		TTL: s.GetTtl().AsDuration(), Push: Push(s.GetPush()), Mentions: slices.Clone(s.GetMentions()), Media: slices.Clone(s.GetMedia()),
-		SafetyNumber: safetyNumberOf(s),
+		SafetyNumber: safetyNumberOf(s), Lifetime: storedLifetime(localFields(s)),
 	}
 	for _, p := range s.GetPayloads() {
 		d.Payloads = append(d.Payloads, DevicePayload{Device: Device{User: p.GetUser(), Device: p.GetDevice()}, Payload: bytes.Clone(p.GetPayload())})
@@ -163,6 +163,9 @@ func sentOf(r core.Result) Sent {
 		return Sent{}
 	}
 	sent := Sent{ID: s.GetId(), To: conversation(s.GetConversation()), Order: s.GetOrder(), Time: Time(s.GetTime()), Duplicate: s.GetDuplicate(), Encrypted: r.Encrypted}
+	if r.Encrypted {
+		sent.Lifetime = storedLifetime(r.Local)
+	}
 	if m := r.Rewritten; m != nil {
 		sent.Rewritten = &Rewrite{Kind: kind(m.GetKind()), Payload: m.GetPayload(), ReplyTo: m.GetReplyTo()}
 	}
@@ -194,6 +197,7 @@ func eventOf(e core.Event) Event {
 			Seq: e.GetSeq(), ID: e.GetId(), From: deviceOf(e.GetFrom()), Conversation: conversation(e.GetConversation()),
 			Order: e.GetOrder(), Time: Time(e.GetTime()), Kind: kind(e.GetKind()), ReplyTo: e.GetReplyTo(), Payload: e.GetPayload(),
 			Mentions: e.GetMentions(), RemovedBy: e.GetRemovedBy(), Expires: Time(e.GetExpires()), FirstDevice: e.GetFirstDevice(),
+			Lifetime: lifetimeOf(e.GetLifetime()),
 		}
 	case *clientpb.Receipt:
 		r := &Receipt{

@@ -95,6 +95,9 @@ type Draft struct {
 	// TTL is how long the message may wait for a device; 0 leaves it to the server.
 	TTL  time.Duration
 	Push Push
+	// Lifetime is the conversation's last timer, also one that is off. It travels in the ciphertext, so that the message
+	// disappears also on a device that has missed the timer. The server gives plaintext its lifetime by itself.
+	Lifetime Timer
 	// Mentions are users to notify even if they have muted the group. The server sees them, also in an
 	// encrypted conversation.
 	Mentions []string
@@ -141,6 +144,8 @@ type Sent struct {
 	Duplicate bool
 	// Encrypted is true if the client encrypted the message.
 	Encrypted bool
+	// Lifetime is that of the Draft, if the client encrypted the message.
+	Lifetime Timer
 	// Rewritten is set if the server's before-send hook has replaced the payload. Show it in
 	// place of what was sent.
 	Rewritten *Rewrite

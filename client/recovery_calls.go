@@ -51,7 +51,7 @@ func (c *cipher) recordSent(s *clientpb.Send, r core.Result) {
 	}
 	c.vault.RecordSent(e2ee.Outgoing{
 		ID: s.GetId(), To: e2ee.Conversation(conversation(s.GetTo())), Kind: int32(kind(s.GetKind())), ReplyTo: s.GetReplyTo(), Payload: s.GetPayload(),
-		Mentions: s.GetMentions(),
+		Mentions: s.GetMentions(), Lifetime: storedLifetime(localFields(s)).lifetime(),
 	}, r.Sent.GetOrder(), r.Sent.GetTime(), r.Encrypted)
 }
 

@@ -101,6 +101,9 @@ func (c *Client) queue(ctx context.Context, d Draft, in core.Queue, result chan 
 		return "", ErrNoEncryption
 	}
 	setSafetyNumber(s, d.SafetyNumber)
+	if c.cipher != nil { // the server gives plaintext its lifetime
+		setLifetime(s, d.Lifetime)
+	}
 	s.KnownDevice = d.knownDevice
 	in.Send, in.After = s, strings.ToLower(d.After)
 	e, err := c.request(ctx, request{in: in, result: result})

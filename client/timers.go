@@ -35,6 +35,12 @@ type Timer struct {
 	Time Time `json:"time,string"`
 }
 
+func lifetimeOf(l *clientpb.Lifetime) Timer { return Timer{l.GetSeconds(), Time(l.GetTime())} }
+
+func (t Timer) lifetime() e2ee.Lifetime {
+	return e2ee.Lifetime{Seconds: t.Seconds, Time: uint64(t.Time)}
+}
+
 // Timers is what the server knows of a conversation's disappearing timer.
 type Timers struct {
 	// Changes are the latest ones, oldest first.

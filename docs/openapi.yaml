@@ -4634,6 +4634,7 @@ components:
         replyTo: { $ref: "#/components/schemas/MessageId" }
         removedBy: { type: string, description: "In a `delete` that the server has made: the user who removed the message, or `*` for the backend." }
         mentions: { $ref: "#/components/schemas/Mentions" }
+        lifetime: { $ref: "#/components/schemas/Lifetime" }
         payload: { $ref: "#/components/schemas/Bytes" }
     Deliver: { allOf: [{ $ref: "#/components/schemas/Message" }, { required: [seq] }] }
     Message:
@@ -4651,6 +4652,7 @@ components:
         removedBy: { type: string, description: "In a `delete` that the server has made: the user who removed the message, or `*` for the backend." }
         expires: { $ref: "#/components/schemas/Number64", description: "In a mailbox: the end of the sender's `ttl`, in the form of `time`." }
         firstDevice: { type: integer, minimum: 2, description: "In a direct message from device 0, if the sender's name has had an earlier owner: this owner's first device." }
+        lifetime: { $ref: "#/components/schemas/Lifetime" }
         mentions: { type: array, maxItems: 64, items: { type: string }, description: "User ids, or `*key` if the message has passed the hook or the rules only as a key." }
         payload: { $ref: "#/components/schemas/Bytes", description: "This device's own payload, if the sender gave one per device." }
     Receipt:
@@ -4769,6 +4771,14 @@ components:
       format: int64
       minimum: 0
       maximum: 4294967295
+    Lifetime:
+      description: The chat's disappearing timer when the server accepted a plaintext message. Absent if the chat never had one, and in the history.
+      type: object
+      required: [time]
+      additionalProperties: false
+      properties:
+        seconds: { type: integer, minimum: 1, description: Absent if the timer was turned off. }
+        time: { $ref: "#/components/schemas/Number64", description: The time of the message that set the timer. }
     Timers:
       description: The last 16 changes of the disappearing timer, oldest first.
       type: array

@@ -125,9 +125,6 @@ func (d *controller) actOn(c talk.Command, now time.Time) ([]talk.Effect, error)
 
 // compose is say for a draft. typed is the command that made it.
 func (d *controller) compose(draft client.Draft, typed string, now time.Time) (shown []talk.Effect, err error) {
-	if draft.Kind != client.KindControl {
-		d.repeatTimer(draft.To.String(), now)
-	}
 	if draft.ID, err = d.newMessageID(len(draft.Payload)); err != nil {
 		return nil, err
 	}

@@ -30,7 +30,6 @@ type update struct {
 	absence  *absenceReport
 	taken    chan<- error
 	snapshot chan<- []talk.Event
-	timerFor string // a group whose timer the server lacks
 }
 
 // controller connects the model to its history and the SDK. The loop owns it, unless
@@ -230,10 +229,6 @@ func (d *controller) take(n update) []talk.Effect {
 		n.snapshot <- d.model.Events()
 		return nil
 	}
-	if n.timerFor != "" {
-		d.repeatTimer(n.timerFor, time.Now())
-		return nil
-	}
 	if n.absence != nil {
 		delete(d.absences.checking, n.absence.user)
 		if n.absence.returned == nil {
@@ -262,7 +257,6 @@ func (d *controller) step(e talk.Event) ([]talk.Effect, error) {
 	d.checkLock(e)
 	d.checkBot(e)
 	d.checkAbsences(e)
-	offerTimers(d, e)
 	if _, drained := e.(talk.Drained); drained && !d.past.listed && d.sdk.Status().History {
 		d.listChats(d.past.fresh && d.model.ByLines)
 	}
@@ -350,6 +344,10 @@ func (d *controller) post(p talk.Post) error {
 	if m.Kind == client.KindText && m.To.Group != "" {
 		m.Mentions = talk.Mentions(string(m.Payload))
 	}
+	if m.Kind != client.KindControl {
+		next := d.model.Conversation(p.Conversation).NextLifetime(p.ID)
+		m.Lifetime = client.Timer{Seconds: next.Seconds, Time: client.Time(next.SetAt)}
+	}
 	m.SafetyNumber = p.SafetyNumber
 	m.After = d.model.Conversation(p.Conversation).UnsettledBefore(p.ID)
 	_, err := d.sdk.Queue(d.ctx, m)
@@ -365,7 +363,6 @@ func (d *controller) say(to, text string, at time.Time) ([]talk.Effect, error) {
 	if strings.TrimSpace(text) == "" {
 		return nil, errors.New("there is nothing to send")
 	}
-	d.repeatTimer(to, at)
 	id, err := d.newMessageID(len(text))
 	if err != nil {
 		return nil, err

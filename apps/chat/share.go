@@ -37,6 +37,7 @@ type sharedMessage struct {
 	Payload       []byte            `json:"payload,omitempty"`
 	Protection    talk.Protection   `json:"protection"`
 	UnreadableFor []string          `json:"unreadableFor,omitempty"`
+	Lifetime      talk.Lifetime     `json:"lifetime,omitzero"`
 }
 
 // importedMessage is a line of a history file, as it was read.
@@ -124,6 +125,7 @@ func shared(a talk.Arrived, draft client.Draft) sharedMessage {
 	return sharedMessage{
 		ID: a.ID, Conversation: map[string]string{with: a.Conversation}, From: sharedDevice{a.From, a.Device}, Order: a.Order, Time: a.Time,
 		Kind: clientpb.Kind(draft.Kind).String(), ReplyTo: a.Body.ReplyTo, Payload: draft.Payload, Protection: cmp.Or(a.Body.Protection, plainOnWire),
+		Lifetime: a.Body.Lifetime,
 	}
 }
 
@@ -274,5 +276,6 @@ func decodeMessage(line []byte) *importedMessage {
 		ID: f.GetId(), Conversation: conversation(peer), From: client.Device{User: f.GetFrom().GetUser(), Device: f.GetFrom().GetDevice()},
 		Order: f.GetOrder(), Time: client.Time(f.GetTime()), ReplyTo: f.GetReplyTo(), Payload: f.GetPayload(), Protection: extra.Protection,
 		Kind: client.Kind(min(max(f.GetKind(), clientpb.Kind_TEXT), 255)), Mentions: f.GetMentions(), RemovedBy: f.GetRemovedBy(),
+		Lifetime: client.Timer{Seconds: f.GetLifetime().GetSeconds(), Time: client.Time(f.GetLifetime().GetTime())},
 	}, extra.UnreadableFor}
 }

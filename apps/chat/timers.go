@@ -3,10 +3,7 @@ package chat
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
-	"math"
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -39,7 +36,7 @@ func (d *controller) ttl(p talk.Post) time.Duration {
 			return chat.TimerOf(c.Body.ReplyTo)
 		}
 	}
-	return chat.TimerAt(math.MaxUint64)
+	return time.Duration(chat.NextLifetime(p.ID).Seconds) * time.Second
 }
 
 // withoutReplacedTimers leaves out of a page the timers that the server has taken off its list because of their wrong
@@ -59,69 +56,23 @@ func withoutReplacedTimers(page []talk.Arrived, list func() (client.Timers, erro
 	}), nil
 }
 
-// repeatTimer sets the timer again if someone lacks it.
-func (d *controller) repeatTimer(to string, now time.Time) {
-	if after := d.model.UntoldTimer(to); after > 0 {
-		draft, err := client.TimerDraft(conversation(to), after)
-		if err == nil {
-			_, err = d.compose(draft, "", now)
-		}
-		d.report("set the disappearing timer again", err)
-	}
-}
-
-// offerTimers gives the server the timers of groups that it lacks, without waiting for the user to write.
-func offerTimers(d *controller, e talk.Event) {
-	gap, untold := e.(talk.TimerUntold)
-	if _, drained := e.(talk.Drained); !untold && !drained {
-		return
-	}
-	for _, c := range d.model.List() {
-		if id := c.Peer; talk.IsGroup(id) && (!untold || id == gap.Conversation) && d.model.UntoldTimer(id) > 0 {
-			d.background(func(ctx context.Context) (string, error) {
-				if shouldOfferTimer(ctx, d.sdk, id) {
-					d.deliver(ctx, update{timerFor: id})
-				}
-				return "", nil
-			})
-		}
-	}
-}
-
-// shouldOfferTimer waits at random, because all members see a joining at once, and one timer is enough.
-func shouldOfferTimer(ctx context.Context, sdk *client.Client, id string) bool {
-	const perMember, longest = 100 * time.Millisecond, 5 * time.Second
-	g, err := sdk.Group(ctx, id)
-	if err != nil || g.Role == client.RoleMember && g.WhoMaySend != client.AllMembers {
-		return false
-	}
-	select {
-	case <-time.After(rand.N(1 + min(time.Duration(g.MemberCount)*perMember, longest))):
-	case <-ctx.Done():
-	}
-	timers, err := sdk.Timers(ctx, client.InGroup(id))
-	return err == nil && len(timers.Changes) == 0
+func lifetimeOf(t client.Timer) talk.Lifetime {
+	return talk.Lifetime{Seconds: t.Seconds, SetAt: uint64(t.Time)}
 }
 
 // lateTimers finds the timer that a conversation had when the user joined, or when the device first
-// saw it. It adopts none after that, so the server cannot end older messages. It also notices who
-// else lacks a timer. The receiving goroutine owns it.
+// saw it. It adopts none after that, so the server cannot end older messages. The receiving goroutine owns it.
 type lateTimers struct {
-	d         *controller
-	owed      map[string]uint64 // as Model.TimersOwed
-	unchecked []string          // conversations whose timer the server may lack
-	settled   map[string]bool   // groups for which a new member needs no further call
-	retryAt   time.Time
+	d       *controller
+	owed    map[string]uint64 // as Model.TimersOwed
+	retryAt time.Time
 }
 
 func newLateTimers(d *controller) *lateTimers {
-	g := &lateTimers{d: d, owed: maps.Clone(d.model.TimersOwed), settled: map[string]bool{}}
+	g := &lateTimers{d: d, owed: maps.Clone(d.model.TimersOwed)}
 	for _, c := range d.model.List() {
 		if c.HasTimers() && !talk.IsGroup(c.Peer) {
 			g.owed[c.Peer] = 0
-		}
-		if c.ServerNeedsTimer() {
-			g.unchecked = append(g.unchecked, c.Peer)
 		}
 	}
 	return g
@@ -135,23 +86,9 @@ func (g *lateTimers) before(ctx context.Context, e client.Event) error {
 			return err
 		}
 	}
-	if err := g.d.apply(ctx, g.timerGap(ctx, e, joined)); err != nil {
-		return err
-	}
 	for peer, from := range g.owed {
 		if from != 0 {
 			if err := g.adopt(ctx, peer, from); err != nil {
-				return err
-			}
-		}
-	}
-	for ; len(g.unchecked) > 0; g.unchecked = g.unchecked[1:] {
-		timers, answered := g.ask(ctx, g.unchecked[0])
-		if !answered {
-			break
-		}
-		if timers != nil && len(timers.Changes) == 0 { // it was set before the server kept timers
-			if err := g.d.apply(ctx, talk.TimerUntold{Conversation: g.unchecked[0]}); err != nil {
 				return err
 			}
 		}
@@ -199,32 +136,6 @@ func entryOf(e client.Event, me string) (peer string, at client.Time, joined boo
 	return "", 0, false
 }
 
-// timerGap returns an event if someone else or this device may lack a timer after e, or else nil.
-func (g *lateTimers) timerGap(ctx context.Context, e client.Event, joined bool) talk.Event {
-	switch e := e.(type) {
-	case *client.Drained:
-		if e.Skipped > 0 {
-			return talk.TimerUnsure{}
-		}
-	case *client.TrustChanged:
-		if e.Change == client.SafetyNumberChanged && e.Device.User != g.d.model.Me {
-			return talk.TimerUntold{Conversation: e.Device.User}
-		}
-	case *client.GroupEvent:
-		if joined {
-			return talk.TimerUnsure{Conversation: e.Group}
-		}
-		if e.Change == client.MembersAdded && !g.settled[e.Group] {
-			timers, _ := g.ask(ctx, e.Group)
-			g.settled[e.Group] = timers != nil
-			if timers == nil || len(timers.Changes) == 0 {
-				return talk.TimerUntold{Conversation: e.Group}
-			}
-		}
-	}
-	return nil
-}
-
 func (g *lateTimers) owe(ctx context.Context, peer string, from uint64) error {
 	g.owed[peer] = from
 	return g.d.apply(ctx, talk.TimerOwed{Conversation: peer, From: from})
@@ -259,8 +170,7 @@ func (g *lateTimers) adopt(ctx context.Context, peer string, from uint64) error 
 	}
 	if seconds, known := timers.At(client.Time(from)); known {
 		at := from - 1
-		id := fmt.Sprintf("00000000-0000-8000-%04x-%012x", at>>48, at&(1<<48-1)) // as in the vault
-		line := talk.Arrived{Conversation: peer, ID: id, From: peer, Time: at, Body: talk.TimerBody(seconds)}
+		line := talk.AdoptedTimer(peer, talk.Lifetime{Seconds: seconds}, at)
 		err := g.d.sdk.AdoptTimer(ctx, conversation(peer), client.Timer{Seconds: seconds, Time: client.Time(at)})
 		if err = errors.Join(err, g.d.apply(ctx, talk.TimerAdopted{Arrived: line})); err != nil {
 			return err

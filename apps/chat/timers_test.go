@@ -2,9 +2,7 @@ package chat
 
 import (
 	"context"
-	"errors"
 	"os"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -65,9 +63,8 @@ func TestTimerHoldsForALaterMember(t *testing.T) {
 	}
 }
 
-// Without keys, no other device passes a direct chat's timer on. And the server lacks a timer from
-// before its upgrade, until a client that is sure of it sets it again.
-func TestTimerReachesALaterDeviceAndTheServer(t *testing.T) {
+// Without keys, no other device passes a direct chat's timer on.
+func TestTimerReachesALaterDevice(t *testing.T) {
 	url, _ := startNode(t)
 	ctx, first, later := t.Context(), newPerson(t, url, "alice"), newPerson(t, url, "alice")
 	peer := newPerson(t, url, "bob")
@@ -84,8 +81,7 @@ func TestTimerReachesALaterDeviceAndTheServer(t *testing.T) {
 		known, err = sdk.Timers(wait, timer.To)
 		succeed(t, err)
 	}
-	g, _, err := sdk.CreateGroup(ctx, client.GroupDraft{Name: "news", Channel: true})
-	succeed(t, errors.Join(err, sdk.Close()))
+	succeed(t, sdk.Close())
 	_, sdk = later.enter()
 	succeed(t, sdk.Close())
 	alice := later.sit()
@@ -96,46 +92,43 @@ func TestTimerReachesALaterDeviceAndTheServer(t *testing.T) {
 	if _, err := alice.step(talk.Aged{At: time.Now().Add(2 * time.Hour)}); err != nil || alice.has("bob", "secret") != 0 {
 		t.Errorf("the message is kept: %v", err)
 	}
-
-	succeed(t, alice.history.Append(talk.Arrived{Conversation: g.ID, ID: "old", From: "bob", Time: 1, Body: talk.TimerBody(3600)}))
-	alice.leave()
-	alice = later.sit()
-	alice.until("the timer is set again", func() bool {
-		return slices.ContainsFunc(alice.model.Conversation(g.ID).Lines, func(l *talk.Line) bool { return l.From == "alice" && l.Body.Kind == talk.KindTimer })
-	})
-	for range 3 {
-		_, err = alice.say(g.ID, "post", time.Now())
-		succeed(t, err)
-	}
-	alice.until("sent", alice.settled)
-	if known, err := alice.sdk.Timers(ctx, client.InGroup(g.ID)); len(known.Changes) != 1 || alice.model.UntoldTimer(g.ID) != 0 {
-		t.Errorf("the server has %v: %v", known, err)
-	}
 }
 
-// A peer with a new account key lacks the timer. Setting it again must not undo a change that this device has missed.
-func TestWhenATimerIsSetAgain(t *testing.T) {
-	timer := func(n uint64) talk.Event {
-		return fromBob(n, client.Encrypted, client.KindControl, `{"timer":{"seconds":60}}`, "")
-	}
-	late := &lateTimers{d: &controller{model: talk.New("alice")}}
-	reset := late.timerGap(t.Context(), &client.TrustChanged{Change: client.SafetyNumberChanged, Device: client.Device{User: "bob"}}, false)
-	skipped := late.timerGap(t.Context(), &client.Drained{Skipped: 1}, false)
-	for i, c := range []struct {
-		events []talk.Event
-		want   time.Duration
-	}{
-		{[]talk.Event{timer(1), reset}, time.Minute},
-		{[]talk.Event{timer(1), reset, timer(2)}, 0},
-		{[]talk.Event{timer(1), skipped, reset}, 0},
-		{[]talk.Event{timer(1), skipped, timer(2), reset}, time.Minute},
-		{[]talk.Event{timer(1), reset, fromBob(2, client.Unreadable, client.KindEncrypted, "", "")}, 0},
-	} {
-		m := modelOf(modelOf(c.events...).Events()...)
-		offline := m.UntoldTimer("bob")
-		m.Link.State = talk.Online
-		if got := m.UntoldTimer("bob"); got != c.want || offline != 0 {
-			t.Errorf("case %d: %v, and offline %v", i, got, offline)
+// The blocker never gets a timer that is set during the block. The next message brings it, whoever has encrypted it.
+func TestTimerThatWasSetDuringABlock(t *testing.T) {
+	url, _ := startNode(t)
+	for _, name := range []string{"plain", "sealed"} {
+		ctx, blocker, blocked := t.Context(), newPerson(t, url, name+"-alice"), newPerson(t, url, name+"-bob")
+		blocker.o.noEncryption, blocked.o.noEncryption = name == "plain", name == "plain"
+		for _, p := range []*person{blocker, blocked} {
+			_, sdk := p.enter()
+			succeed(t, sdk.Close())
+		}
+		alice, bob := blocker.sit(), blocked.sit()
+		defer alice.leave()
+		defer bob.leave()
+		say := func(from, to *chatSession, text string) {
+			_, err := from.say(to.model.Me, text, time.Now())
+			succeed(t, err)
+			from.until("sent", from.settled)
+			to.until("it arrives", func() bool { return to.has(from.model.Me, text) == 1 })
+		}
+		say(bob, alice, "before")
+
+		succeed(t, alice.sdk.Block(ctx, bob.model.Me))
+		timer, _ := client.TimerDraft(client.With(alice.model.Me), time.Hour)
+		_, err := bob.compose(timer, "", time.Now())
+		succeed(t, err)
+		bob.until("sent", bob.settled)
+		succeed(t, alice.sdk.Unblock(ctx, bob.model.Me))
+		say(bob, alice, "secret")
+		say(alice, bob, "answer")
+
+		for s, peer := range map[*chatSession]string{alice: bob.model.Me, bob: alice.model.Me} {
+			_, err := s.step(talk.Aged{At: time.Now().Add(2 * time.Hour)})
+			if succeed(t, err); s.has(peer, "secret")+s.has(peer, "answer") != 0 || s.has(peer, "before") != 1 {
+				t.Errorf("%s has the wrong messages", s.model.Me)
+			}
 		}
 	}
 }

@@ -28,7 +28,7 @@ func translate(e client.Event, now time.Time) talk.Event {
 		return arrived(e)
 	case *client.Post:
 		return arrived(&client.Message{Conversation: client.InGroup(e.Group), ID: e.ID, From: e.From,
-			Order: e.Order, Time: e.Time, Kind: e.Kind, Payload: e.Payload, ReplyTo: e.ReplyTo, Mentions: e.Mentions, RemovedBy: e.RemovedBy})
+			Order: e.Order, Time: e.Time, Kind: e.Kind, Payload: e.Payload, ReplyTo: e.ReplyTo, Mentions: e.Mentions, RemovedBy: e.RemovedBy, Lifetime: e.Lifetime})
 	case *client.GroupEvent:
 		return eventLine(e)
 	case *client.Receipt:
@@ -38,7 +38,7 @@ func translate(e client.Event, now time.Time) talk.Event {
 		if e.Err != nil {
 			s.Refusal = explainRefusal(e.Err, e.To)
 		} else if e.Sent.Encrypted {
-			s.Protection = talk.Encrypted
+			s.Protection, s.Lifetime = talk.Encrypted, lifetimeOf(e.Sent.Lifetime)
 		} else if r := e.Sent.Rewritten; r != nil {
 			b := body(r.Kind, r.Payload, r.ReplyTo)
 			s.Rewritten = &b
@@ -94,7 +94,7 @@ func arrived(m *client.Message) talk.Arrived {
 	if m.Protection != client.Unreadable {
 		b = body(m.Kind, m.Payload, m.ReplyTo)
 	}
-	b.Protection, b.Mentions = talk.Protection(m.Protection), strings.Join(m.Mentions, " ")
+	b.Protection, b.Mentions, b.Lifetime = talk.Protection(m.Protection), strings.Join(m.Mentions, " "), lifetimeOf(m.Lifetime)
 	if b.RemovedBy = plain.Name(m.RemovedBy); m.RemovedBy == "*" {
 		b.RemovedBy = "the server"
 	}

@@ -111,6 +111,7 @@ types:
       duplicate: bool=
       encrypted: bool=
       rewritten: Content?; What the server's hook has put in the message's place.
+      lifetime: TimerChange?; The one that was sent, if the message is encrypted.
   Unsent: {doc: A queued message., fields: {id: string, to: string, content: Content, replyTo: "string?", mentions: "string[]="}}
   Media:
     doc: A pointer to an uploaded file.
@@ -245,9 +246,10 @@ unions:
           replaces: bool=; This message has arrived as unreadable before.
           mentions: string[]=
           removedBy: string?; In a deletion, the user who removed the target, or * for the backend.
+          lifetime: TimerChange?; The disappearing timer under which the message was written.
       Post:
         doc: A message in a subscribed channel.
-        fields: {id: string, sender: Device, group: string, content: Content, text: "string?", order: int, time: time, replyTo: "string?", mentions: "string[]=", removedBy: "string?"}
+        fields: {id: string, sender: Device, group: string, content: Content, text: "string?", order: int, time: time, replyTo: "string?", mentions: "string[]=", removedBy: "string?", lifetime: "TimerChange?"}
       Receipt:
         doc: The orders up to which a conversation is delivered and read.
         fields: {conversation: string, by: string, seq: int, deliveredUpTo: int, readUpTo: int, undelivered: "OrderRange[]="}
@@ -311,6 +313,7 @@ calls:
       media: string[]=; The ids of further files that must live as long as the message.
       payloads: DevicePayload[]=; A payload for each device, for raw content without one.
       after: string?; The id of the previous queued message. If that has failed for want of a device or key, and its Settled event is not taken yet, this message fails too.
+      lifetime: TimerChange?; The conversation's last timer, which an encrypted message repeats for devices that have missed it.
     returns: Sent
   queue: {doc: Stores a message and returns its id. Its result arrives as a Settled event., args: *message, returns: string}
   unsent: {doc: Returns the messages that have no result yet., returns: "Unsent[]"}

@@ -6,10 +6,10 @@ import { AppPage, password } from "./app-page.js";
 import { startBrowser } from "./browser.js";
 import { startNode, until } from "./node.js";
 
-async function setTimer(app: AppPage): Promise<void> {
+async function setTimer(app: AppPage, period = "1 hour"): Promise<void> {
   await app.button("Chat menu").click();
   await app.page.getByRole("menuitem", { name: "Disappearing messages" }).click();
-  await app.page.getByRole("dialog").getByText("1 hour").click();
+  await app.page.getByRole("dialog").getByText(period).click();
   await app.button("Save").click();
   await app.page.getByRole("img", { name: "Messages disappear after" }).waitFor();
 }
@@ -19,7 +19,7 @@ async function expectDisappearing(app: AppPage, chat: string, text: string): Pro
   await app.message(text).getByRole("img", { name: "Disappears" }).waitFor();
 }
 
-test("clients pass on a timer that the server does not know", async (t) => {
+test("messages bring the timer to those who have missed it", async (t) => {
   const node = await startNode({ args: ["--shards", "2"] });
   t.after(() => node.stop());
   const browser = await startBrowser();
@@ -41,10 +41,9 @@ test("clients pass on a timer that the server does not know", async (t) => {
     const { group } = (await created.json()) as { group: string };
     await fetch(`${node.url}/v1/groups/${group}/members/bob`, { method: "PUT", headers: { authorization: created.request().headers().authorization ?? "" } });
     await alice.page.getByText("2 members").waitFor();
-    await bob.openChat("Old");
-    await bob.page.getByRole("img", { name: "Messages disappear after" }).waitFor();
     await alice.say("welcome");
     await expectDisappearing(bob, "Old", "welcome");
+    await bob.page.getByRole("img", { name: "Messages disappear after" }).waitFor();
     await Promise.all([alice, bob].map(({ page }) => page.unrouteAll({ behavior: "wait" })));
   });
 
@@ -66,20 +65,37 @@ test("clients pass on a timer that the server does not know", async (t) => {
     await expectDisappearing(second, "Alice", "second");
     await second.close();
   });
-
-  await t.test("to a user who has reset the account key", async () => {
-    const third = await open();
-    await third.logIn("bob");
-    for (const name of ["Help", "I have lost my other devices", "Reset", "Done"]) await third.button(name).click();
-    await third.startChat("alice", "Alice");
-    await third.say("new phone");
-    await alice.message("new phone").waitFor();
-    await alice.say("third");
-    await expectDisappearing(third, "Alice", "third");
-  });
 });
 
-test("a plaintext chat's timer reaches a later device, and an old timer the server", async (t) => {
+test("after a reset, the first message and its answer disappear for both users", async (t) => {
+  const node = await startNode({ args: ["--shards", "1"] });
+  t.after(() => node.stop());
+  const browser = await startBrowser();
+  t.after(() => browser.close());
+  const open = () => AppPage.open(browser, node.url, { serviceWorkers: "block" });
+  const [alice, lost] = await Promise.all([open(), open()]);
+  await Promise.all([alice.register("alice", "Alice"), lost.register("bob", "Bob")]);
+  await alice.startChat("bob", "Bob");
+  await alice.say("before");
+  await lost.openChat("Alice");
+  await setTimer(alice, "30 seconds");
+  await lost.page.getByRole("img", { name: "Messages disappear after" }).waitFor();
+  await lost.close();
+
+  const bob = await open();
+  await bob.logIn("bob");
+  for (const name of ["Help", "I have lost my other devices", "Reset", "Done"]) await bob.button(name).click();
+  await alice.say("secret");
+  await bob.openChat("Alice");
+  await bob.timeline.getByText("Messages disappear after 30 seconds").waitFor();
+  await bob.say("answer");
+  await expectDisappearing(alice, "Bob", "answer");
+
+  for (const app of [alice, bob]) await until("the end of both messages", async () => (await app.texts()).every((text) => text === "before"), 60_000);
+  assert.deepEqual(await alice.texts(), ["before"]);
+});
+
+test("a plaintext chat's timer reaches a later device", async (t) => {
   const node = await startNode({ args: ["--shards", "2"] });
   t.after(() => node.stop());
   const browser = await startBrowser();
@@ -93,13 +109,8 @@ test("a plaintext chat's timer reaches a later device, and an old timer the serv
   await alice.startChat("bob", "Bob");
   await setTimer(alice);
 
-  await alice.page.route(/\/timers$/, (route) => route.fulfill({ json: { timers: [] } }));
-  await Promise.all([alice.page.waitForResponse(/\/timers$/), alice.enter()]);
-  await alice.openChat("Bob");
   await alice.say("again");
   await alice.waitForTick("again", "Sent");
-  const { timers } = (await (await fetch(`${node.url}/v1/conversations/alice/timers`, { headers })).json()) as { timers: unknown[] };
-  assert.equal(timers.length, 2);
 
   const { next } = (await (await fetch(`${node.url}/v1/messages`, { headers })).json()) as { next: string };
   await fetch(`${node.url}/v1/messages/ack`, { method: "POST", headers, body: JSON.stringify({ seq: next }) });

@@ -4,6 +4,7 @@ import (
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/dedup"
 	"github.com/rookery-im/rookery/actors/group/core"
+	"github.com/rookery-im/rookery/internal/domain/feature"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -50,18 +51,32 @@ func OnlyErases(m *storepb.Message) bool {
 // IsControl reports whether a message is of kind CONTROL.
 func IsControl(m *storepb.Message) bool { return m.GetKind() == uint32(clientpb.Kind_CONTROL) }
 
-// Disappears returns when a conversation's timers, oldest first, end a message, or 0.
-func Disappears(timers []*storepb.GroupTimer, m *storepb.Message) uint64 {
-	var seconds uint32
+// timerBefore returns the one of a conversation's timers, oldest first, that applies at a time, or nil.
+func timerBefore(timers []*storepb.GroupTimer, time uint64) (last *storepb.GroupTimer) {
 	for _, timer := range timers {
-		if timer.GetTime() < m.GetTime() {
-			seconds = timer.GetSeconds()
+		if timer.GetTime() < time {
+			last = timer
 		}
 	}
+	return last
+}
+
+// Disappears returns when a conversation's timers, oldest first, end a message, or 0.
+func Disappears(timers []*storepb.GroupTimer, m *storepb.Message) uint64 {
+	seconds := timerBefore(timers, m.GetTime()).GetSeconds()
 	if seconds == 0 || IsControl(m) {
 		return 0
 	}
 	return m.GetTime()>>16 + 1000*uint64(seconds)
+}
+
+// Lifetime returns the timer that a new message repeats for the devices that have missed it, or nil.
+// An encrypted message has its sender's timer in the ciphertext.
+func Lifetime(level feature.Level, timers []*storepb.GroupTimer, m *storepb.Message) *storepb.GroupTimer {
+	if level < feature.Lifetimes || IsControl(m) || m.GetKind() == uint32(clientpb.Kind_ENCRYPTED) {
+		return nil
+	}
+	return timerBefore(timers, m.GetTime())
 }
 
 // ShownUntil returns when pages stop showing an entry of the log, which may be nil. The timers

@@ -55,6 +55,8 @@ type record struct {
 	PagedText string `json:"pagedText,omitempty"`
 	// Seconds is a timer's duration. Programs up to 0.4 have it only in Label.
 	Seconds uint32 `json:"seconds,omitempty"`
+	// Lifetime belongs to a message, or to an isSettled record.
+	Lifetime talk.Lifetime `json:"lifetime,omitzero"`
 	// SafetyNumber belongs to an isAbsent record.
 	SafetyNumber string `json:"safetyNumber,omitempty"`
 	// Instead replaces Is. Older programs report an unknown Is as damage, but ignore the name of nobody.
@@ -63,12 +65,12 @@ type record struct {
 
 func (r *record) setBody(b talk.Body) {
 	r.Text, r.Kind, r.Size, r.Label, r.File, r.ReplyTo = string(b.Text), b.Kind, b.Size, string(b.Label), b.File, b.ReplyTo
-	r.Protection, r.Mentions, r.ByAdmin, r.Seconds = b.Protection, b.Mentions, b.ByAdmin, b.Seconds
+	r.Protection, r.Mentions, r.ByAdmin, r.Seconds, r.Lifetime = b.Protection, b.Mentions, b.ByAdmin, b.Seconds, b.Lifetime
 }
 
 func (r *record) body() talk.Body {
 	return talk.Body{Text: plain.Clean(r.Text), Kind: string(plain.Name(r.Kind)), Size: r.Size, Label: plain.Clean(r.Label), File: r.File, ReplyTo: r.ReplyTo,
-		Protection: r.Protection, Mentions: r.Mentions, ByAdmin: r.ByAdmin, Seconds: r.timerSeconds()}
+		Protection: r.Protection, Mentions: r.Mentions, ByAdmin: r.ByAdmin, Seconds: r.timerSeconds(), Lifetime: r.Lifetime}
 }
 
 // timerSeconds also reads the older form: a Label of "off", or of "after" and a duration.
@@ -120,7 +122,7 @@ func encode(e talk.Event) ([]byte, error) {
 	case talk.Queued:
 		r = record{Is: isQueued, With: e.Conversation, ID: e.ID, Text: e.Text, At: &e.At}
 	case talk.Settled:
-		r = record{Is: isSettled, With: e.Conversation, ID: e.ID, Order: e.Order, Time: e.Time, Why: e.Refusal, Protection: e.Protection}
+		r = record{Is: isSettled, With: e.Conversation, ID: e.ID, Order: e.Order, Time: e.Time, Why: e.Refusal, Protection: e.Protection, Lifetime: e.Lifetime}
 		if r.Rewritten = e.Rewritten != nil; r.Rewritten {
 			r.setBody(*e.Rewritten)
 		}
@@ -141,10 +143,6 @@ func encode(e talk.Event) ([]byte, error) {
 		r = record{Is: isName, Instead: isClock, Ahead: e.Ahead}
 	case talk.TimerOwed:
 		r = record{Is: isName, Instead: isTimerOwed, With: e.Conversation, Time: e.From}
-	case talk.TimerUntold:
-		r = record{Is: isName, Instead: isTimerUntold, With: e.Conversation}
-	case talk.TimerUnsure:
-		r = record{Is: isName, Instead: isTimerUnsure, With: e.Conversation}
 	case talk.Kept:
 		r = record{Is: isName, Instead: isKept, With: e.Conversation, Time: e.UpTo}
 	case talk.Absent:
@@ -193,7 +191,7 @@ func decode(b []byte) (talk.Event, error) {
 		}
 		return q, nil
 	case isSettled:
-		e := talk.Settled{Conversation: r.With, ID: r.ID, Order: r.Order, Time: r.Time, Refusal: string(plain.Clean(r.Why)), Protection: r.Protection}
+		e := talk.Settled{Conversation: r.With, ID: r.ID, Order: r.Order, Time: r.Time, Refusal: string(plain.Clean(r.Why)), Protection: r.Protection, Lifetime: r.Lifetime}
 		if r.Rewritten {
 			b := r.body()
 			e.Rewritten = &b
@@ -217,10 +215,8 @@ func decode(b []byte) (talk.Event, error) {
 		return talk.ClockCompared{Ahead: r.Ahead}, nil
 	case isTimerOwed:
 		return talk.TimerOwed{Conversation: r.With, From: r.Time}, nil
-	case isTimerUntold:
-		return talk.TimerUntold{Conversation: r.With}, nil
-	case isTimerUnsure:
-		return talk.TimerUnsure{Conversation: r.With}, nil
+	case isTimerUntold, isTimerUnsure: // only releases up to 0.9 have a use for these
+		return talk.Named{}, nil
 	case isKept:
 		return talk.Kept{Conversation: r.With, UpTo: r.Time}, nil
 	case isAbsent:

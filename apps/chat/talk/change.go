@@ -177,7 +177,7 @@ func (m *Model) change(c *Conversation, e Arrived) []Effect {
 		l.edit(e)
 	case KindDeletion:
 		out := m.dismiss(c, l)
-		l.Body, l.Edited, l.Reactions, l.early, l.own = Body{Kind: KindDeleted}, 0, nil, nil, nil
+		l.Body, l.Edited, l.Reactions, l.early, l.own = Body{Kind: KindDeleted, Lifetime: l.Body.ownLifetime()}, 0, nil, nil, nil
 		l.noteOwn(e, m.Me)
 		// The rewritten history has the current draft, so the draft must count as saved.
 		return append(append(out, m.saveDraft(m.Open)...), Changed{c, l, e}, Purge{})

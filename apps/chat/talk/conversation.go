@@ -128,7 +128,6 @@ type Conversation struct {
 	known           map[lineKey]bool
 	numbered        int     // the highest Line.Number
 	timers          []*Line // oldest first; they outlast Lines
-	timerGap        timerGap
 	listed          Listed
 	keptUpTo        uint64 // see Kept
 }

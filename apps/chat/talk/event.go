@@ -19,6 +19,8 @@ type Body struct {
 	Label plain.Text
 	// Seconds is the duration of a timer, or 0 if it is off.
 	Seconds uint32
+	// Lifetime is the timer that the message repeats. On an adopted timer, it is the one that was adopted.
+	Lifetime Lifetime
 	// File is the pointer to a file, in JSON. Text is then its caption.
 	File string
 	// ReplyTo is the id of the message that this one answers or changes.
@@ -58,6 +60,7 @@ type Settled struct {
 	Order, Time      uint64
 	Refusal          string
 	Protection       Protection // Encrypted, or empty
+	Lifetime         Lifetime   // of an encrypted message
 	Rewritten        *Body      // what the recipients get, if the server has changed it
 }
 

@@ -169,10 +169,11 @@ func (m *Model) arrived(e Arrived) []Effect {
 		return append(m.keepIfEarly(e), m.changeArrived(e)...)
 	}
 	c := m.at(e.Conversation)
+	adopted := m.adoptMissedTimer(c, e)
 	e, pagedChanges := c.takeOver(e)
 	l := &Line{ID: e.ID, From: e.From, Device: e.Device, Order: e.Order, Time: e.Time, Body: e.Body, Number: e.Number, paged: e.Paged}
 	if !c.insert(l) {
-		return m.replace(c, e)
+		return append(adopted, m.replace(c, e)...)
 	}
 	c.Writing = slices.DeleteFunc(c.Writing, func(w *Line) bool { return w.From == e.From && w.ID == e.ID })
 	if e.Paged {
@@ -182,7 +183,7 @@ func (m *Model) arrived(e Arrived) []Effect {
 		c.Past.restart()
 	}
 	delete(c.typing, e.From)
-	out := []Effect{Save{e}, Moved{c, l, c.State(l, m.Me)}}
+	out := slices.Concat(adopted, []Effect{Save{e}, Moved{c, l, c.State(l, m.Me)}})
 	for _, change := range pagedChanges {
 		out = append(out, m.Step(change)...)
 	}
@@ -219,7 +220,7 @@ func (m *Model) settled(e Settled) []Effect {
 		return append([]Effect{Save{e}}, m.change(c, Arrived{Conversation: c.Peer, ID: l.ID, From: m.Me, Order: e.Order, Time: e.Time, Body: l.Body})...)
 	}
 	l.Order, l.Time, l.typed, l.content = e.Order, e.Time, "", nil
-	l.Body.Protection = e.Protection
+	l.Body.Protection, l.Body.Lifetime = e.Protection, e.Lifetime
 	c.insert(l)
 	out := []Effect{Save{e}, Moved{c, l, c.State(l, m.Me)}}
 	for _, change := range l.early {

@@ -76,7 +76,6 @@ func (c *Conversation) events(me string, horizon uint64) []Event {
 		events = append(events, Receipt{Conversation: c.Peer, By: c.Peer, Delivered: c.delivered, ReadUpTo: c.seen, Undelivered: c.undelivered})
 	}
 	events = append(events, c.reports()...)
-	events = append(events, c.timerGap.events(c.Peer)...)
 	if c.keptUpTo > 0 {
 		events = append(events, Kept{c.Peer, c.keptUpTo})
 	}

@@ -18,10 +18,11 @@ import (
 //
 //   - chat (with): begins a scenario, with an empty model at time 0.
 //   - message (id, from, order, time, a content; optional protection, replaces, removedBy, backend (from
-//     device 0)): a message arrives.
+//     device 0), lifetime (seconds) with optional setAt (a time)): a message arrives.
 //   - page (the indented message lines below it): a page of the server's history arrives.
-//   - queue (id, text): the user sends a text.
-//   - sent; refused (id, order, time; id): the server answers.
+//   - queue (id, text or timer): the user sends a text or a timer.
+//   - lifetime (id): prints the lifetime that a queued message carries.
+//   - sent; refused (id, order, time, optional protection; id): the server answers.
 //   - receipt (by; optional delivered, read, undelivered=FIRST-LAST): a receipt arrives.
 //   - listed (order, unread; optional as in receipt): the conversation list has this chat.
 //   - readability (id, user, readable): a recipient reports whether it can decrypt.
@@ -35,7 +36,8 @@ import (
 //
 // show prints ID FROM: TEXT, where the text may be (deleted), (unreadable) or (timer SECONDS). Then follow,
 // where they apply: [edited], [downgraded] or [unverified], [USER EMOJI] for each reaction by user, and the
-// tick of the user's own message. It leaves out an app's own notices, such as that of an ignored edit.
+// tick of the user's own message. It leaves out an app's own notices, such as that of an ignored edit. The
+// id of a timer that the model has adopted is shown as "adopted".
 func TestScenarios(t *testing.T) {
 	files, _ := filepath.Glob("../../../sdk/conformance/chats/*.txt")
 	if len(files) == 0 {
@@ -135,6 +137,9 @@ func (a arguments) message(peer string) Arrived {
 	if b.Protection == Unreadable {
 		b.Kind = "placeholder"
 	}
+	if b.Lifetime.Seconds = uint32(a.number("lifetime")); a["setAt"] != "" {
+		b.Lifetime.SetAt = hlc(int(a.number("setAt")))
+	}
 	device := uint32(1)
 	if a["backend"] != "" {
 		device = 0
@@ -153,10 +158,11 @@ func (a arguments) receipt(peer, by string) Receipt {
 
 // player runs one conversation of the user "me".
 type player struct {
-	model *Model
-	peer  string
-	now   int
-	saved []Event // as in the history file
+	model   *Model
+	peer    string
+	now     int
+	carried map[string]Lifetime // by the id of a queued message
+	saved   []Event             // as in the history file
 }
 
 func (p *player) step(e Event) {
@@ -180,7 +186,7 @@ func (p *player) restart(history []Event) {
 func (p *player) run(t *testing.T, s *statement) (output string) {
 	switch a := s.args; s.verb {
 	case "chat":
-		*p = player{model: New("me"), peer: a["with"]}
+		*p = player{model: New("me"), peer: a["with"], carried: map[string]Lifetime{}}
 	case "message":
 		p.step(a.message(p.peer))
 	case "page":
@@ -190,9 +196,12 @@ func (p *player) run(t *testing.T, s *statement) (output string) {
 		}
 		p.step(page)
 	case "queue":
-		p.step(Submitted{Conversation: p.peer, ID: a["id"], Text: a["text"], At: at(p.now)})
+		p.queue(a)
+	case "lifetime":
+		return describeLifetime(p.carried[a["id"]])
 	case "sent":
-		p.step(Settled{Conversation: p.peer, ID: a["id"], Order: a.number("order"), Time: hlc(a.seconds())})
+		p.step(Settled{Conversation: p.peer, ID: a["id"], Order: a.number("order"), Time: hlc(a.seconds()),
+			Protection: Protection(a["protection"]), Lifetime: p.carried[a["id"]]})
 	case "refused":
 		p.step(Settled{Conversation: p.peer, ID: a["id"], Refusal: "refused"})
 	case "receipt":
@@ -212,6 +221,22 @@ func (p *player) run(t *testing.T, s *statement) (output string) {
 		t.Fatalf("line %d: unknown command %q", s.line, s.verb)
 	}
 	return ""
+}
+
+func (p *player) queue(a arguments) {
+	if a["timer"] != "" {
+		p.step(Composed{Conversation: p.peer, ID: a["id"], Body: TimerBody(uint32(a.number("timer"))), At: at(p.now)})
+		return
+	}
+	p.step(Submitted{Conversation: p.peer, ID: a["id"], Text: a["text"], At: at(p.now)})
+	p.carried[a["id"]] = p.model.Conversation(p.peer).NextLifetime(a["id"])
+}
+
+func describeLifetime(l Lifetime) string {
+	if l.SetAt == 0 {
+		return fmt.Sprintf("%d seconds\n", l.Seconds)
+	}
+	return fmt.Sprintf("%d seconds, set at %d\n", l.Seconds, (l.SetAt-hlc(0))>>16/1000)
 }
 
 func (p *player) show(id string) string {
@@ -259,5 +284,9 @@ func describeLine(c *Conversation, l *Line) string {
 	if l.From == "me" {
 		text += fmt.Sprintf(" [%s]", scenarioTicks[c.State(l, "me")])
 	}
-	return fmt.Sprintf("%s %s: %s\n", l.ID, l.From, text)
+	id := l.ID
+	if strings.HasPrefix(id, "00000000-0000-8000-") {
+		id = "adopted"
+	}
+	return fmt.Sprintf("%s %s: %s\n", id, l.From, text)
 }

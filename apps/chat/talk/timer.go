@@ -65,10 +65,6 @@ func (m *Model) stepTimers(e Event) []Effect {
 	case TimerOwed:
 		m.TimersOwed[e.Conversation] = e.From
 		return []Effect{Save{e}}
-	case TimerUntold:
-		return m.noteTimerGap(e, e.Conversation, untold)
-	case TimerUnsure:
-		return m.noteTimerGap(e, e.Conversation, unsure)
 	case TimerAdopted:
 		if m.Conversation(e.Conversation).TimerAt(e.Time+1) != e.Body.Timer() {
 			return m.arrived(e.Arrived)
@@ -113,13 +109,11 @@ func (c *Conversation) noteTimer(l *Line) {
 			l.Body.Text = "those from before this chat's upgrade are kept"
 		}
 		c.timers = slices.Insert(c.timers, c.timersBefore(l.Time), l)
-		if c.timers[len(c.timers)-1] == l {
-			c.timerGap = noGap
-		}
-	} else if c.HasTimers() && !l.paged && (l.Body.Kind == KindTimer || l.Body.Protection == Unreadable) {
-		c.timerGap = unsure
 	}
 }
+
+// HasTimers reports whether the timer was ever set.
+func (c *Conversation) HasTimers() bool { return len(c.timers) > 0 }
 
 func (c *Conversation) timersBefore(at uint64) int {
 	n, _ := slices.BinarySearchFunc(c.timers, at, func(l *Line, at uint64) int { return cmp.Compare(l.Time, at) })
@@ -143,7 +137,7 @@ func (c *Conversation) TimerOf(id string) time.Duration {
 	if l == nil || l.Time <= c.keptUpTo {
 		return 0
 	}
-	return c.TimerAt(l.Time)
+	return c.keeps(l)
 }
 
 // maxAhead is how far the time of a line can be ahead of a right clock.
@@ -182,7 +176,7 @@ func (c *Conversation) redateTimers(now time.Time) (moved bool) {
 // expire removes and returns the messages that are due.
 func (c *Conversation) expire(now time.Time) (gone []*Line) {
 	c.Lines = slices.DeleteFunc(c.Lines, func(l *Line) bool {
-		keep := c.TimerAt(l.Time)
+		keep := c.keeps(l)
 		due := keep > 0 && l.Time > c.keptUpTo && !l.IsEvent() && l.Body.Kind != KindTimer && !now.Before(l.Wall().Add(keep))
 		if due {
 			delete(c.known, lineKey{l.From, l.ID})

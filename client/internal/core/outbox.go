@@ -456,7 +456,7 @@ func (o *outbox) report(e *entry, frame *clientpb.ServerFrame) {
 	o.env.unsynced++
 	sync := o.env.unsynced >= window
 	result := Result{ID: e.send.GetId(), To: e.send.GetTo(), Sent: frame.GetSent(), Refusal: frame.GetError(), Encrypted: e.encrypted, Kept: o.conn.history}
-	result.noteRewrite(e.send)
+	result.describe(e.send)
 	if o.env.cfg.Cipher != nil {
 		o.env.cfg.Cipher.Settle(cmp.Or(result.Rewritten, e.send), result)
 		o.inbox.keepOwnTimer(cmp.Or(result.Rewritten, e.send), result.Sent)
@@ -476,6 +476,7 @@ func (o *outbox) report(e *entry, frame *clientpb.ServerFrame) {
 	bare := &clientpb.Send{Id: result.ID, To: result.To}
 	if result.Encrypted {
 		bare.Kind = clientpb.Kind_ENCRYPTED
+		bare.ProtoReflect().SetUnknown(result.Local)
 	} else if result.Rewritten != nil {
 		bare.Kind, bare.ReplyTo = e.send.GetKind(), e.send.GetReplyTo()
 	}
@@ -486,9 +487,11 @@ func (o *outbox) report(e *entry, frame *clientpb.ServerFrame) {
 	o.settledEvent(e, result)
 }
 
-// noteRewrite sets Rewritten. The server has no say in the content of an encrypted message.
-func (r *Result) noteRewrite(s *clientpb.Send) {
-	if payload := r.Sent.GetPayload(); payload != nil && !r.Encrypted {
+// describe sets Local or Rewritten. The server has no say in the content of an encrypted message.
+func (r *Result) describe(s *clientpb.Send) {
+	if r.Encrypted {
+		r.Local = s.ProtoReflect().GetUnknown()
+	} else if payload := r.Sent.GetPayload(); payload != nil {
 		r.Rewritten = proto.CloneOf(s)
 		r.Rewritten.Payload, r.Rewritten.Payloads = payload, nil
 	}

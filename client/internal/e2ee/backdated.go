@@ -25,3 +25,15 @@ func (en *env) noteTime(in Incoming) (backdated bool) {
 	}
 	return in.TimeMs < newest-backdatedBy.Milliseconds()
 }
+
+// trustedLifetime returns what counts of a message's lifetime. A change has none, because it ends with its target.
+// A backdated message must not set the chat's timer, just as a backdated timer must not.
+func trustedLifetime(h header, backdated bool) Lifetime {
+	switch {
+	case h.Kind == KindControl:
+		return Lifetime{}
+	case backdated:
+		return Lifetime{Seconds: h.Lifetime.Seconds}
+	}
+	return h.Lifetime
+}

@@ -62,6 +62,7 @@ type header struct {
 	Kind     int32    `json:"kind,omitempty"`
 	ReplyTo  string   `json:"replyTo,omitempty"`
 	Mentions []string `json:"mentions,omitempty"`
+	Lifetime Lifetime `json:"lifetime,omitzero"`
 	// Number grows with each message of a device.
 	Number uint64 `json:"n,omitempty"`
 

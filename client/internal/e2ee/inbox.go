@@ -178,7 +178,7 @@ func unreadable(e *entry) *Item {
 		return nil
 	}
 	in := e.In
-	in.ReplyTo, in.Payload, in.Mentions, in.RemovedBy = "", nil, nil, ""
+	in.ReplyTo, in.Payload, in.Mentions, in.RemovedBy, in.Lifetime = "", nil, nil, "", Lifetime{}
 	return &Item{Entry: &in, Protection: Unreadable}
 }
 

@@ -38,7 +38,8 @@ func (sn *sender) encrypt(o Outgoing) Sealed {
 	id := canonicalID(o.ID)
 	var r sentRecord
 	if !sn.env.store.get(prefixSent+id, &r) || !r.Internal {
-		r = sentRecord{To: o.To, Kind: o.Kind, ReplyTo: o.ReplyTo, Payload: o.Payload, Mentions: o.Mentions, Number: r.Number, Expires: sn.env.now().Add(sentRetention)}
+		r = sentRecord{To: o.To, Kind: o.Kind, ReplyTo: o.ReplyTo, Payload: o.Payload, Mentions: o.Mentions, Lifetime: o.Lifetime, Number: r.Number}
+		r.Expires = sn.env.now().Add(sentRetention)
 		if o.TTLMs > 0 && o.TTLMs < sentRetention.Milliseconds() {
 			r.Expires = sn.env.now().Add(time.Duration(o.TTLMs) * time.Millisecond)
 		}
@@ -107,7 +108,7 @@ func outerKind(kind int32) int32 {
 }
 
 func (r sentRecord) header(id string, from Address) header {
-	return header{From: from, To: r.To, ID: id, Kind: r.Kind, ReplyTo: r.ReplyTo, Mentions: r.Mentions, Number: r.Number, Control: r.Internal}
+	return header{From: from, To: r.To, ID: id, Kind: r.Kind, ReplyTo: r.ReplyTo, Mentions: r.Mentions, Lifetime: r.Lifetime, Number: r.Number, Control: r.Internal}
 }
 
 func (r sentRecord) flags() byte {

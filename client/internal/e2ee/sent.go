@@ -26,6 +26,7 @@ type sentRecord struct {
 	ReplyTo  string `json:",omitempty"`
 	Payload  []byte
 	Mentions []string `json:",omitempty"`
+	Lifetime Lifetime `json:",omitzero"`
 	Number   uint64
 	SealedAt uint64 // the tick of its last encryption, or at which it was queued
 	Expires  time.Time

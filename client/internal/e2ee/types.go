@@ -29,6 +29,13 @@ type Conversation struct {
 
 func (c Conversation) String() string { return c.User + ":" + c.Group }
 
+// Lifetime is the disappearing timer under which a message was written. The zero value states none.
+type Lifetime struct {
+	Seconds uint32 `json:"seconds,omitempty"`
+	// Time is that of the message that set the timer. Without it, Seconds applies to this message alone.
+	Time uint64 `json:"time,string,omitempty"`
+}
+
 // Outgoing is a message in the outbox.
 type Outgoing struct {
 	ID       string       `json:"id"`
@@ -37,6 +44,7 @@ type Outgoing struct {
 	ReplyTo  string       `json:"replyTo,omitempty"`
 	Payload  []byte       `json:"payload,omitempty"`
 	Mentions []string     `json:"mentions,omitempty"`
+	Lifetime Lifetime     `json:"lifetime,omitzero"`
 	// TTLMs is the message's time to live, if it has one. It is not sent again after that.
 	TTLMs int64 `json:"ttlMs,omitempty"`
 	// QueuedAt is when the message entered the outbox, in Unix milliseconds. Without it, that counts as now.
@@ -115,6 +123,8 @@ type Incoming struct {
 	ReplyTo      string       `json:"replyTo,omitempty"`
 	Payload      []byte       `json:"payload,omitempty"`
 	Mentions     []string     `json:"mentions,omitempty"`
+	// Lifetime is the server's word in plaintext, and otherwise the sender's.
+	Lifetime Lifetime `json:"lifetime,omitzero"`
 	// RemovedBy is the server's word in plaintext. In an encrypted deletion it is the sender, if that is
 	// an admin who may delete the target.
 	RemovedBy string `json:"removedBy,omitempty"`

@@ -31,6 +31,7 @@ type fields struct {
 	ReplyTo       string            `json:"replyTo,omitempty"`
 	Payload       []byte            `json:"payload,omitempty"`
 	Mentions      []string          `json:"mentions,omitempty"`
+	Lifetime      e2ee.Lifetime     `json:"lifetime,omitzero"`
 	RemovedBy     string            `json:"removedBy,omitempty"`
 	Protection    e2ee.Protection   `json:"protection,omitempty"`
 	UnreadableFor []string          `json:"unreadableFor,omitempty"`

@@ -35,6 +35,11 @@ func (m *Machine) Record(item e2ee.Item, time uint64) {
 	if l != nil && !item.Replaces { // a repair arrives out of order
 		m.correctTimers(l)
 	}
+	if l != nil && m.hasMissedTimer(l) {
+		missed := m.adoptedTimer(l.Conversation, l.Lifetime, time-1)
+		m.correctTimers(missed)
+		m.add(missed)
+	}
 	m.add(l)
 }
 
@@ -50,7 +55,8 @@ func (m *Machine) lineOf(item e2ee.Item, time uint64) *line {
 	}
 	return newLine(fields{
 		ID: in.ID, Conversation: in.Conversation, From: in.From, Order: number(in.Order), Time: number(time),
-		Kind: kind, ReplyTo: in.ReplyTo, Payload: in.Payload, Mentions: in.Mentions, RemovedBy: in.RemovedBy, Protection: cmp.Or(item.Protection, e2ee.Plain),
+		Kind: kind, ReplyTo: in.ReplyTo, Payload: in.Payload, Mentions: in.Mentions, RemovedBy: in.RemovedBy, Lifetime: in.Lifetime,
+		Protection: cmp.Or(item.Protection, e2ee.Plain),
 	})
 }
 
@@ -58,20 +64,23 @@ func (m *Machine) lineOf(item e2ee.Item, time uint64) *line {
 func (m *Machine) RecordSent(o e2ee.Outgoing, order, time uint64, encrypted bool) {
 	item := e2ee.Item{Entry: &e2ee.Incoming{ID: o.ID, From: m.self, Conversation: o.To, Order: order, Kind: o.Kind, ReplyTo: o.ReplyTo, Payload: o.Payload, Mentions: o.Mentions}}
 	if encrypted {
-		item.Protection = e2ee.Encrypted
+		item.Protection, item.Entry.Lifetime = e2ee.Encrypted, o.Lifetime
 	}
 	m.Record(item, time)
 }
 
 // AdoptTimer records a timer that the server has named, as a message from the group or the peer.
 func (m *Machine) AdoptTimer(chat e2ee.Conversation, seconds uint32, time uint64) {
-	if !m.recording() {
-		return
+	if m.recording() {
+		m.add(m.adoptedTimer(chat, e2ee.Lifetime{Seconds: seconds}, time))
 	}
-	m.add(m.lineOf(e2ee.Item{Entry: &e2ee.Incoming{
+}
+
+func (m *Machine) adoptedTimer(chat e2ee.Conversation, timer e2ee.Lifetime, time uint64) *line {
+	return m.lineOf(e2ee.Item{Entry: &e2ee.Incoming{
 		ID: fmt.Sprintf("00000000-0000-8000-%04x-%012x", time>>48, time&(1<<48-1)), From: e2ee.Address{User: cmp.Or(chat.Group, chat.User)},
-		Conversation: chat, Kind: e2ee.KindControl, Payload: fmt.Appendf(nil, `{"timer":{"seconds":%d}}`, seconds),
-	}}, time))
+		Conversation: chat, Kind: e2ee.KindControl, Payload: fmt.Appendf(nil, `{"timer":{"seconds":%d}}`, timer.Seconds), Lifetime: timer,
+	}}, time)
 }
 
 // withReadability applies the notes to the user's own messages, and leaves all notes out.

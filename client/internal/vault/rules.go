@@ -79,7 +79,10 @@ func (r *rules) isCleared(l *line) bool {
 
 // timerBefore returns the timer that applies to a message of this time, or nil.
 func (r *rules) timerBefore(chat e2ee.Conversation, t number) *line {
-	timers := r.timers[chat]
+	return lastBefore(r.timers[chat], t)
+}
+
+func lastBefore(timers []*line, t number) *line {
 	if i := sort.Search(len(timers), func(i int) bool { return timers[i].Time >= t }); i > 0 {
 		return timers[i-1]
 	}
@@ -89,8 +92,15 @@ func (r *rules) timerBefore(chat e2ee.Conversation, t number) *line {
 // expires returns when the first of these lines disappears, or 0.
 func (r *rules) expires(lines ...*line) (first int64) {
 	for _, l := range lines {
-		if t := r.timerBefore(l.Conversation, l.Time); t != nil && t.seconds > 0 && l.role == ordinary {
-			first = earliest(first, int64(l.Time>>16)+1000*t.seconds)
+		var seconds int64
+		if l.Protection == e2ee.Encrypted {
+			seconds = int64(l.Lifetime.Seconds)
+		}
+		if t := r.timerBefore(l.Conversation, l.Time); t != nil {
+			seconds = earliest(seconds, t.seconds)
+		}
+		if seconds > 0 && l.role == ordinary {
+			first = earliest(first, int64(l.Time>>16)+1000*seconds)
 		}
 	}
 	return first

@@ -66,6 +66,7 @@ const (
 // Features of level 14.
 const (
 	EventIndex        = Level14 // mailbox.JobIndex
+	Lifetimes         = Level14 // storepb.Message.Lifetime
 	UnencryptedGroups = Level14 // unencrypted_era in events, updates and rows, and storepb.Step.GroupEncrypted
 )
 

@@ -67,7 +67,16 @@ func deliver(e *storepb.Entry, device uint32) *clientpb.Deliver {
 		RemovedBy:    m.GetRemovedBy(),
 		Expires:      endOfTTL(e),
 		FirstDevice:  firstDevice(m),
+		Lifetime:     lifetime(m),
 	}
+}
+
+func lifetime(m *storepb.Message) *clientpb.Lifetime {
+	timer := m.GetLifetime()
+	if timer == nil {
+		return nil
+	}
+	return &clientpb.Lifetime{Seconds: timer.GetSeconds(), Time: timer.GetTime()}
 }
 
 // firstDevice returns Deliver.first_device. A generation is the last device number of the name's earlier owners.

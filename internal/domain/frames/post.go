@@ -32,5 +32,6 @@ func postFrame(m *storepb.Message) *clientpb.ServerFrame {
 		Payload:   m.GetPayload(),
 		Mentions:  m.GetMentions(),
 		RemovedBy: m.GetRemovedBy(),
+		Lifetime:  lifetime(m),
 	}}}
 }

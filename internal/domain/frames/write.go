@@ -92,10 +92,12 @@ const (
 	deliverOrder, deliverTime, deliverKind                  = 5, 6, 7
 	deliverReplyTo, deliverPayload                          = 8, 9
 	deliverMentions, deliverRemovedBy, deliverExpires       = 10, 11, 12
-	deliverFirstDevice                                      = 13
+	deliverFirstDevice, deliverLifetime                     = 13, 14
 
 	receiptSeq, receiptConversation, receiptBy        = 1, 2, 3
 	receiptDelivered, receiptRead, receiptUndelivered = 4, 5, 6
+
+	lifetimeSeconds, lifetimeTime = 1, 2
 
 	rangeFirst, rangeLast    = 1, 2
 	deviceUser, deviceDevice = 1, 2
@@ -132,6 +134,11 @@ func appendDeliver(dst []byte, e *storepb.Entry, device uint32) []byte {
 	for _, user := range m.GetMentions() {
 		body += oneTag + protowire.SizeBytes(len(user))
 	}
+	timer := m.GetLifetime()
+	timerSize := sizeVarint(uint64(timer.GetSeconds())) + sizeVarint(timer.GetTime())
+	if timer != nil {
+		body += oneTag + protowire.SizeBytes(timerSize)
+	}
 
 	dst = protowire.AppendVarint(dst, uint64(oneTag+protowire.SizeBytes(body)))
 	dst = appendHead(dst, serverDeliver, body)
@@ -153,7 +160,13 @@ func appendDeliver(dst []byte, e *storepb.Entry, device uint32) []byte {
 	}
 	dst = appendString(dst, deliverRemovedBy, m.GetRemovedBy())
 	dst = appendVarint(dst, deliverExpires, expires)
-	return appendVarint(dst, deliverFirstDevice, uint64(firstDevice(m)))
+	dst = appendVarint(dst, deliverFirstDevice, uint64(firstDevice(m)))
+	if timer != nil {
+		dst = appendHead(dst, deliverLifetime, timerSize)
+		dst = appendVarint(dst, lifetimeSeconds, uint64(timer.GetSeconds()))
+		dst = appendVarint(dst, lifetimeTime, timer.GetTime())
+	}
+	return dst
 }
 
 func appendReceipt(dst []byte, seq uint64, r *storepb.Receipt) []byte {

@@ -77,6 +77,7 @@ func TestAppendEntryAgrees(t *testing.T) {
 			m := e.GetMessage()
 			m.Mentions, m.RemovedBy = append(m.Mentions, v.user()), v.user()
 			m.Device, m.Generation = m.GetDevice()%2, uint32(len(m.GetRemovedBy()))
+			m.Lifetime = &storepb.GroupTimer{Seconds: uint32(v.number()), Time: v.number()}
 		}
 		if v.IntN(2) == 0 {
 			r := &storepb.Receipt{Peer: v.user(), By: v.user(), Delivered: v.number(), Read: v.number()}

@@ -170,6 +170,12 @@ func appendDeliverJSON(dst []byte, e *storepb.Entry, device uint32) ([]byte, boo
 	o.text("removedBy", m.GetRemovedBy())
 	o.uint64("expires", endOfTTL(e))
 	o.uint32("firstDevice", firstDevice(m))
+	if timer := m.GetLifetime(); timer != nil {
+		o.open("lifetime")
+		o.uint32("seconds", timer.GetSeconds())
+		o.uint64("time", timer.GetTime())
+		o.close()
+	}
 	return o.end(), true
 }
 

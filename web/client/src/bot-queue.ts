@@ -200,7 +200,8 @@ export class Queue {
   async expire(now: number, tasks = [...this.#tasks.values()].flat()): Promise<void> {
     for (const task of tasks) {
       const { message, timer, size } = task;
-      if (size > 0 && Math.min(message.expires ?? Infinity, timer ? message.time + timer * 1000 : Infinity) <= now) await this.#drop(task, "its ttl or timer has ended");
+      const ends = [timer, message.lifetime?.seconds].map((seconds) => (seconds ? message.time + seconds * 1000 : Infinity));
+      if (size > 0 && Math.min(message.expires ?? Infinity, ...ends) <= now) await this.#drop(task, "its ttl or timer has ended");
     }
   }
 

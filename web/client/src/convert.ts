@@ -5,7 +5,7 @@ import { decodeContent, present } from "./content.js";
 import { problem, type Problem } from "./errors.js";
 import * as wire from "./gen/rookery/client/v1/client_pb.js";
 import { isGroup } from "./ids.js";
-import type { Conversation, Data, Device, GroupChange, GroupEvent, GroupSettings, IncomingEvent, Member, ReceiptEvent, Role, Stamp, StoredEvent } from "./types.js";
+import type { Conversation, Data, Device, GroupChange, GroupEvent, GroupSettings, IncomingEvent, Lifetime, Member, ReceiptEvent, Role, Stamp, StoredEvent } from "./types.js";
 
 export function wireConversation(id: Conversation): MessageInitShape<typeof wire.ConversationSchema> {
   return { peer: isGroup(id) ? { case: "group", value: id } : { case: "user", value: id } };
@@ -37,13 +37,23 @@ export function mailboxFieldsOf(m: wire.Deliver | wire.Post): { expires?: number
   return "expires" in m ? present({ expires: stampOf(m.expires).time, firstDevice: m.firstDevice }) : {};
 }
 
+export function lifetimeField(stated: { seconds?: number; time?: bigint | string } | undefined): { lifetime?: Lifetime } {
+  if (!stated) return {};
+  const time = BigInt(stated.time ?? 0);
+  return { lifetime: { seconds: stated.seconds ?? 0, ...(time > 0 && { clock: stampOf(time).clock }) } };
+}
+
+export function wireLifetime({ seconds, clock = "0" }: Lifetime): { seconds: number; time: bigint } {
+  return { seconds, time: BigInt(`0x${clock}`) };
+}
+
 export function incomingOf(m: wire.Deliver | wire.Post): IncomingEvent {
   const conversation = "group" in m ? m.group : conversationOf(m.conversation);
   const content = decodeContent(m.kind, m.payload, m.replyTo);
   const optional = present({ replyTo: m.replyTo, mentions: m.mentions, removedBy: m.removedBy, ...mailboxFieldsOf(m) });
   return {
     type: "message",
-    message: { id: m.id, conversation, from: deviceOf(m.from), order: Number(m.order), ...stampOf(m.time), ...optional, content },
+    message: { id: m.id, conversation, from: deviceOf(m.from), order: Number(m.order), ...stampOf(m.time), ...optional, ...lifetimeField(m.lifetime), content },
   };
 }
 

@@ -3,11 +3,11 @@
 import { create } from "@bufbuild/protobuf";
 import { base64Decode, base64Encode } from "@bufbuild/protobuf/wire";
 import { decodeContent, present, utf8 } from "./content.js";
-import { conversationOf, deviceOf, mailboxFieldsOf, millisOf, stampOf } from "./convert.js";
+import { conversationOf, deviceOf, lifetimeField, mailboxFieldsOf, millisOf, stampOf, wireLifetime } from "./convert.js";
 import { Kind, Send_Push, SendSchema, type Deliver, type Post, type Send } from "./gen/rookery/client/v1/client_pb.js";
 import { isGroup } from "./ids.js";
-import type { Incoming, MemberChange, Notice, Opened, Peer, Plaintext, Ready, Sealed } from "./machine.js";
-import type { Content, Conversation, GroupEvent, Message, Protection, StoredEvent, VaultEvent } from "./types.js";
+import type { Incoming, MachineLifetime, MemberChange, Notice, Opened, Peer, Plaintext, Ready, Sealed } from "./machine.js";
+import type { Content, Conversation, GroupEvent, Lifetime, Message, Protection, StoredEvent, VaultEvent } from "./types.js";
 
 const trustChanges = { keyChanged: "safetyNumberChanged", unapprovedDevice: "unapprovedDevice", approved: "approved", history: "historyReceived", certificateReplaced: "certificateReplaced" } as const;
 
@@ -19,8 +19,13 @@ export function bytesOf(base64 = ""): Uint8Array {
   return base64Decode(base64);
 }
 
-export function plaintextOf({ id, to, kind, replyTo, payload, mentions, ttl }: Send): Plaintext {
-  return { id, to: peerOf(conversationOf(to)), kind: kind || Kind.TEXT, replyTo, payload: base64Encode(payload), mentions, ttlMs: millisOf(ttl) };
+function forMachine(lifetime: { seconds: number; time: bigint } | undefined): MachineLifetime | undefined {
+  return lifetime && { seconds: lifetime.seconds, time: String(lifetime.time) };
+}
+
+export function plaintextOf({ id, to, kind, replyTo, payload, mentions, ttl }: Send, stated?: Lifetime): Plaintext {
+  const lifetime = forMachine(stated && wireLifetime(stated));
+  return { id, to: peerOf(conversationOf(to)), kind: kind || Kind.TEXT, replyTo, payload: base64Encode(payload), mentions, lifetime, ttlMs: millisOf(ttl) };
 }
 
 /** Returns what to transmit for a message. */
@@ -40,7 +45,7 @@ export function messageEntry(m: Deliver | Post): Incoming {
   const { id, from, kind, replyTo, payload, order, time, mentions } = m;
   const conversation = peerOf("group" in m ? m.group : conversationOf(m.conversation));
   const frame = base64Encode(utf8(JSON.stringify({ order: Number(order), ...stampOf(time), ...mailboxFieldsOf(m) })));
-  return { id, from: deviceOf(from), conversation, mentions, removedBy: m.removedBy, kind: kind || Kind.TEXT, replyTo, payload: base64Encode(payload), order: Number(order), timeMs: stampOf(time).time, frame };
+  return { id, from: deviceOf(from), conversation, mentions, lifetime: forMachine(m.lifetime), removedBy: m.removedBy, kind: kind || Kind.TEXT, replyTo, payload: base64Encode(payload), order: Number(order), timeMs: stampOf(time).time, frame };
 }
 
 function membersOf({ channel, change }: GroupEvent): MemberChange {
@@ -82,12 +87,13 @@ function noticeEvent(notice: Notice): StoredEvent {
 
 export function eventOf(item: Ready): StoredEvent {
   if ("notice" in item) return noticeEvent(item.notice);
-  const { groupEvent, id = "", from, conversation, kind, replyTo, payload, mentions, removedBy, frame } = item.entry;
+  const { groupEvent, id = "", from, conversation, kind, replyTo, payload, mentions, lifetime, removedBy, frame } = item.entry;
   const kept: unknown = JSON.parse(new TextDecoder().decode(bytesOf(frame)));
   if (groupEvent) return kept as GroupEvent;
   const message: Message = {
     ...{ id, conversation: conversation.group ?? conversation.user ?? "", from, ...(kept as Pick<Message, "order" | "time" | "clock" | "expires" | "firstDevice">), ...present({ replyTo, mentions, removedBy }) },
     ...openedContent({ protection: item.protection, kind, payload }, replyTo),
+    ...lifetimeField(lifetime),
     ...(item.entry.unordered && { order: 0 }),
     ...(item.replaces && { replaces: true }),
   };

@@ -3,7 +3,7 @@
 import { create, fromJson, toJson, type JsonObject } from "@bufbuild/protobuf";
 import { Blob } from "./blob.js";
 import { damaged, encodeContent } from "./content.js";
-import { incomingOf, wireConversation } from "./convert.js";
+import { incomingOf, wireConversation, wireLifetime } from "./convert.js";
 import { DeliverSchema } from "./gen/rookery/client/v1/client_pb.js";
 import { checkMessageId, checkName } from "./ids.js";
 import type { Message, Protection } from "./types.js";
@@ -24,8 +24,8 @@ export function encodeHistory(messages: Message[], maxBytes = 32 << 20, marks?: 
   return new Blob([header, ...lines.reverse()]);
 }
 
-export function historyLine({ id, conversation, from, order, clock, replyTo, mentions, content, protection, unreadableFor }: Message): string {
-  const frame = { id, conversation: wireConversation(conversation), from, order: BigInt(order), time: BigInt(`0x${clock}`), replyTo, mentions, ...encodeContent(content, replyTo) };
+export function historyLine({ id, conversation, from, order, clock, replyTo, mentions, lifetime, content, protection, unreadableFor }: Message): string {
+  const frame = { id, conversation: wireConversation(conversation), from, order: BigInt(order), time: BigInt(`0x${clock}`), replyTo, mentions, lifetime: lifetime && wireLifetime(lifetime), ...encodeContent(content, replyTo) };
   return `${JSON.stringify({ ...(toJson(DeliverSchema, create(DeliverSchema, frame)) as JsonObject), protection: protection ?? "plain", unreadableFor })}\n`;
 }
 

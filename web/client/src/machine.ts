@@ -10,6 +10,12 @@ export interface Peer {
   group?: string;
 }
 
+/** `time` is decimal. */
+export interface MachineLifetime {
+  seconds?: number;
+  time?: string;
+}
+
 export interface Plaintext {
   id: string;
   to: Peer;
@@ -17,6 +23,7 @@ export interface Plaintext {
   replyTo?: string;
   payload?: string;
   mentions?: string[];
+  lifetime?: MachineLifetime;
   ttlMs?: number;
   queuedAt?: number;
   safetyNumber?: string;
@@ -57,6 +64,7 @@ export interface Incoming {
   replyTo?: string;
   payload?: string;
   mentions?: string[];
+  lifetime?: MachineLifetime;
   removedBy?: string;
   /** The order in `frame` belongs to another conversation. */
   unordered?: boolean;

@@ -6,7 +6,7 @@ import { conversationOf, wireConversation } from "./convert.js";
 import { invalid, type Problem } from "./errors.js";
 import { Kind, Send_Push, SendSchema } from "./gen/rookery/client/v1/client_pb.js";
 import { checkCount, checkMessageId, checkName, checkOptionNames, newId } from "./ids.js";
-import type { Content, Conversation, Outgoing, SendOptions, Stamp } from "./types.js";
+import type { Content, Conversation, Lifetime, Outgoing, SendOptions, Stamp } from "./types.js";
 
 /** A message in the store, from `queue` until the handler has taken its result. */
 export interface OutboxRecord {
@@ -19,6 +19,7 @@ export interface OutboxRecord {
   /** See `SendOptions`. */
   after?: string;
   safetyNumber?: string;
+  lifetime?: Lifetime;
   allowPlaintext?: true;
   sent?: Stamp & { order: number; protection?: "encrypted" };
   error?: Problem;
@@ -37,8 +38,13 @@ function checkList(field: string, ids: string[], most: number): string[] {
   return unique;
 }
 
+function checkLifetime({ seconds, clock }: Lifetime): Lifetime {
+  if (clock !== undefined && !/^[\da-f]{16}$/.test(clock)) throw invalid("lifetime.clock: must be the clock of the message that set the timer");
+  return { seconds: checkCount("lifetime.seconds", seconds, 2 ** 32 - 1), ...present({ clock }) };
+}
+
 export function checkSendOptionNames(options: SendOptions): void {
-  checkOptionNames(options, ["id", "replyTo", "ttlSeconds", "push", "mentions", "media", "after", "safetyNumber", "allowPlaintext"]);
+  checkOptionNames(options, ["id", "replyTo", "ttlSeconds", "lifetime", "push", "mentions", "media", "after", "safetyNumber", "allowPlaintext"]);
 }
 
 /** Checks and encodes a message. */
@@ -60,7 +66,8 @@ export function newRecord(to: Conversation, content: Content | string, options: 
   const after = options.after && checkMessageId("after", options.after);
   const { safetyNumber } = options;
   if (safetyNumber !== undefined && typeof safetyNumber !== "string") throw invalid("safetyNumber: must be a string");
-  return { send: toJson(SendSchema, send), queuedAt: Date.now(), awaited, after, safetyNumber, ...(options.allowPlaintext === true && { allowPlaintext: true }) };
+  const lifetime = options.lifetime && checkLifetime(options.lifetime);
+  return { send: toJson(SendSchema, send), queuedAt: Date.now(), awaited, after, safetyNumber, lifetime, ...(options.allowPlaintext === true && { allowPlaintext: true }) };
 }
 
 export function newOwnRecord(id: string, to: Conversation): OutboxRecord {

@@ -216,9 +216,9 @@ export class Outbox {
     const { signal } = (lane.sealing = new AbortController());
     this.#sealing++;
     try {
-      const { queuedAt, safetyNumber } = entry.record;
+      const { queuedAt, safetyNumber, lifetime } = entry.record;
       const sealed = cipher
-        ? await cipher.run({ op: "encrypt", message: { ...plaintextOf(entry.send), queuedAt, safetyNumber } }, { signal })
+        ? await cipher.run({ op: "encrypt", message: { ...plaintextOf(entry.send, lifetime), queuedAt, safetyNumber } }, { signal })
         : { epoch: await this.#context.guard?.check(conversationOf(entry.send.to)) };
       if (!signal.aborted) this.#transmit(session, entry, sealedSend(entry.send, sealed), sealed.encrypted);
     } catch (e) {
@@ -340,7 +340,7 @@ export class Outbox {
       else this.#report(entry);
       if (this.#ownFinished.size > 0 && !this.#hasOwn()) this.#ownFinished.forEach((finish) => finish());
     };
-    const forVault = record.sent && !record.own && { message: plaintextOf(send), sent: record.sent };
+    const forVault = record.sent && !record.own && { message: plaintextOf(send, record.lifetime), sent: record.sent };
     cipher.run({ op: "settle", id: send.id, accepted: Boolean(record.sent), ...forVault }, { changes: () => changes }).then(stored, () => undefined);
     return changes;
   }
@@ -356,8 +356,9 @@ export class Outbox {
     const { key, record } = entry;
     const outgoing = outgoingOf(record);
     const { id, conversation, replyTo, mentions, content } = outgoing;
+    const lifetime = record.sent?.protection && record.lifetime;
     const event: Result = record.sent
-      ? { type: "sent", message: { id, conversation, from: this.#self, ...record.sent, ...present({ replyTo, mentions }), content } }
+      ? { type: "sent", message: { id, conversation, from: this.#self, ...record.sent, ...present({ replyTo, mentions }), ...(lifetime && { lifetime }), content } }
       : { type: "failed", message: outgoing, error: record.error ?? problem("internal", "the message has no result") };
     if (!this.#isForHandler(record)) {
       this.#byId.delete(id);

@@ -82,6 +82,14 @@ export interface Stamp {
  */
 export type Protection = "encrypted" | "unverified" | "downgraded" | "unreadable";
 
+/** The disappearing timer under which a message was written. docs/reference/content.md has the rules. */
+export interface Lifetime {
+  /** 0 if the timer was turned off. */
+  seconds: number;
+  /** That of the message that set the timer. Without it, `seconds` applies to this message alone. */
+  clock?: string;
+}
+
 /** An accepted message. Sort a group by `order`, and a direct conversation by `clock`, then `from.user`. */
 export interface Message extends Stamp {
   /** Chosen by the sender, so unique only together with `from.user` and `conversation`. */
@@ -100,6 +108,8 @@ export interface Message extends Stamp {
   removedBy?: string;
   /** The end of the `ttlSeconds` that the sender has chosen, in the form of `time`. A message from the history has none. */
   expires?: number;
+  /** Tells of a timer that this device may have missed. A message from the server's history has none. */
+  lifetime?: Lifetime;
   /** Set in a backend's direct message if the sender's name has had an earlier owner. It is this owner's first device. */
   firstDevice?: number;
   /** Set if this message came as `unreadable` before. */
@@ -114,6 +124,8 @@ export interface SendOptions {
   replyTo?: string;
   /** How long the message may wait on the server. */
   ttlSeconds?: number;
+  /** The conversation's last timer, also one that is off. It travels in the ciphertext. The server gives plaintext its lifetime by itself. */
+  lifetime?: Lifetime;
   push?: "NONE" | "NORMAL" | "URGENT";
   /** Up to 64 users, who are notified even if they have muted the group. The server sees them in an encrypted conversation too. */
   mentions?: string[];

@@ -1998,7 +1998,10 @@ type Deliver struct {
 	Expires uint64 `protobuf:"varint,12,opt,name=expires,proto3" json:"expires,omitempty"`
 	// first_device tells the sender's account in a direct message from device 0.
 	// It is that account's lowest device number, or 0 for the name's first owner.
-	FirstDevice   uint32 `protobuf:"varint,13,opt,name=first_device,json=firstDevice,proto3" json:"first_device,omitempty"`
+	FirstDevice uint32 `protobuf:"varint,13,opt,name=first_device,json=firstDevice,proto3" json:"first_device,omitempty"`
+	// lifetime is the chat's disappearing timer when the server accepted a plaintext
+	// message. An encrypted message has it in its ciphertext.
+	Lifetime      *Lifetime `protobuf:"bytes,14,opt,name=lifetime,proto3" json:"lifetime,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2124,6 +2127,68 @@ func (x *Deliver) GetFirstDevice() uint32 {
 	return 0
 }
 
+func (x *Deliver) GetLifetime() *Lifetime {
+	if x != nil {
+		return x.Lifetime
+	}
+	return nil
+}
+
+// Lifetime repeats a chat's disappearing timer in a message, for devices that have missed the timer.
+type Lifetime struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// seconds is 0 if the timer was turned off.
+	Seconds uint32 `protobuf:"varint,1,opt,name=seconds,proto3" json:"seconds,omitempty"`
+	// time is that of the message that set the timer.
+	Time          uint64 `protobuf:"varint,2,opt,name=time,proto3" json:"time,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Lifetime) Reset() {
+	*x = Lifetime{}
+	mi := &file_rookery_client_v1_client_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Lifetime) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Lifetime) ProtoMessage() {}
+
+func (x *Lifetime) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_client_v1_client_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Lifetime.ProtoReflect.Descriptor instead.
+func (*Lifetime) Descriptor() ([]byte, []int) {
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *Lifetime) GetSeconds() uint32 {
+	if x != nil {
+		return x.Seconds
+	}
+	return 0
+}
+
+func (x *Lifetime) GetTime() uint64 {
+	if x != nil {
+		return x.Time
+	}
+	return 0
+}
+
 // Range of orders, both ends included.
 type Range struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2135,7 +2200,7 @@ type Range struct {
 
 func (x *Range) Reset() {
 	*x = Range{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[18]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2147,7 +2212,7 @@ func (x *Range) String() string {
 func (*Range) ProtoMessage() {}
 
 func (x *Range) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[18]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2160,7 +2225,7 @@ func (x *Range) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Range.ProtoReflect.Descriptor instead.
 func (*Range) Descriptor() ([]byte, []int) {
-	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{18}
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Range) GetFirst() uint64 {
@@ -2194,7 +2259,7 @@ type Receipt struct {
 
 func (x *Receipt) Reset() {
 	*x = Receipt{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[19]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2206,7 +2271,7 @@ func (x *Receipt) String() string {
 func (*Receipt) ProtoMessage() {}
 
 func (x *Receipt) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[19]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2219,7 +2284,7 @@ func (x *Receipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receipt.ProtoReflect.Descriptor instead.
 func (*Receipt) Descriptor() ([]byte, []int) {
-	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{19}
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Receipt) GetSeq() uint64 {
@@ -2297,7 +2362,7 @@ type GroupEvent struct {
 
 func (x *GroupEvent) Reset() {
 	*x = GroupEvent{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[20]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2309,7 +2374,7 @@ func (x *GroupEvent) String() string {
 func (*GroupEvent) ProtoMessage() {}
 
 func (x *GroupEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[20]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2322,7 +2387,7 @@ func (x *GroupEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupEvent.ProtoReflect.Descriptor instead.
 func (*GroupEvent) Descriptor() ([]byte, []int) {
-	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{20}
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *GroupEvent) GetSeq() uint64 {
@@ -2486,7 +2551,7 @@ type GroupMember struct {
 
 func (x *GroupMember) Reset() {
 	*x = GroupMember{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[21]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2498,7 +2563,7 @@ func (x *GroupMember) String() string {
 func (*GroupMember) ProtoMessage() {}
 
 func (x *GroupMember) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[21]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2511,7 +2576,7 @@ func (x *GroupMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMember.ProtoReflect.Descriptor instead.
 func (*GroupMember) Descriptor() ([]byte, []int) {
-	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{21}
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *GroupMember) GetUser() string {
@@ -2544,7 +2609,7 @@ type DeviceEvent struct {
 
 func (x *DeviceEvent) Reset() {
 	*x = DeviceEvent{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[22]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2556,7 +2621,7 @@ func (x *DeviceEvent) String() string {
 func (*DeviceEvent) ProtoMessage() {}
 
 func (x *DeviceEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[22]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2569,7 +2634,7 @@ func (x *DeviceEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceEvent.ProtoReflect.Descriptor instead.
 func (*DeviceEvent) Descriptor() ([]byte, []int) {
-	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{22}
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *DeviceEvent) GetSeq() uint64 {
@@ -2619,7 +2684,7 @@ type DeviceInfo struct {
 
 func (x *DeviceInfo) Reset() {
 	*x = DeviceInfo{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[23]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2631,7 +2696,7 @@ func (x *DeviceInfo) String() string {
 func (*DeviceInfo) ProtoMessage() {}
 
 func (x *DeviceInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[23]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2644,7 +2709,7 @@ func (x *DeviceInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceInfo.ProtoReflect.Descriptor instead.
 func (*DeviceInfo) Descriptor() ([]byte, []int) {
-	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{23}
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *DeviceInfo) GetDevice() uint32 {
@@ -2681,7 +2746,7 @@ type Presence struct {
 
 func (x *Presence) Reset() {
 	*x = Presence{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[24]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2693,7 +2758,7 @@ func (x *Presence) String() string {
 func (*Presence) ProtoMessage() {}
 
 func (x *Presence) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[24]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2706,7 +2771,7 @@ func (x *Presence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Presence.ProtoReflect.Descriptor instead.
 func (*Presence) Descriptor() ([]byte, []int) {
-	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{24}
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Presence) GetUser() string {
@@ -2745,7 +2810,7 @@ type TypingNotice struct {
 
 func (x *TypingNotice) Reset() {
 	*x = TypingNotice{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[25]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2757,7 +2822,7 @@ func (x *TypingNotice) String() string {
 func (*TypingNotice) ProtoMessage() {}
 
 func (x *TypingNotice) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[25]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2770,7 +2835,7 @@ func (x *TypingNotice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TypingNotice.ProtoReflect.Descriptor instead.
 func (*TypingNotice) Descriptor() ([]byte, []int) {
-	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{25}
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *TypingNotice) GetFrom() *Device {
@@ -2819,7 +2884,7 @@ type Signal struct {
 
 func (x *Signal) Reset() {
 	*x = Signal{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[26]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2831,7 +2896,7 @@ func (x *Signal) String() string {
 func (*Signal) ProtoMessage() {}
 
 func (x *Signal) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[26]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2844,7 +2909,7 @@ func (x *Signal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Signal.ProtoReflect.Descriptor instead.
 func (*Signal) Descriptor() ([]byte, []int) {
-	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{26}
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Signal) GetFrom() *Device {
@@ -2876,7 +2941,7 @@ type Drained struct {
 
 func (x *Drained) Reset() {
 	*x = Drained{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[27]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2888,7 +2953,7 @@ func (x *Drained) String() string {
 func (*Drained) ProtoMessage() {}
 
 func (x *Drained) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[27]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2901,7 +2966,7 @@ func (x *Drained) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drained.ProtoReflect.Descriptor instead.
 func (*Drained) Descriptor() ([]byte, []int) {
-	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{27}
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Drained) GetSeq() uint64 {
@@ -2927,7 +2992,7 @@ type Pong struct {
 
 func (x *Pong) Reset() {
 	*x = Pong{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[28]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2939,7 +3004,7 @@ func (x *Pong) String() string {
 func (*Pong) ProtoMessage() {}
 
 func (x *Pong) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[28]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2952,7 +3017,7 @@ func (x *Pong) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pong.ProtoReflect.Descriptor instead.
 func (*Pong) Descriptor() ([]byte, []int) {
-	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{28}
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{29}
 }
 
 // Error answers one frame. A send that gets one was definitely not accepted.
@@ -2977,7 +3042,7 @@ type Error struct {
 
 func (x *Error) Reset() {
 	*x = Error{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[29]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2989,7 +3054,7 @@ func (x *Error) String() string {
 func (*Error) ProtoMessage() {}
 
 func (x *Error) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[29]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3002,7 +3067,7 @@ func (x *Error) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Error.ProtoReflect.Descriptor instead.
 func (*Error) Descriptor() ([]byte, []int) {
-	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{29}
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Error) GetId() string {
@@ -3073,7 +3138,7 @@ type GoAway struct {
 
 func (x *GoAway) Reset() {
 	*x = GoAway{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[30]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3085,7 +3150,7 @@ func (x *GoAway) String() string {
 func (*GoAway) ProtoMessage() {}
 
 func (x *GoAway) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[30]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3098,7 +3163,7 @@ func (x *GoAway) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GoAway.ProtoReflect.Descriptor instead.
 func (*GoAway) Descriptor() ([]byte, []int) {
-	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{30}
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *GoAway) GetReason() string {
@@ -3135,7 +3200,7 @@ type Subscribe struct {
 
 func (x *Subscribe) Reset() {
 	*x = Subscribe{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[31]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3147,7 +3212,7 @@ func (x *Subscribe) String() string {
 func (*Subscribe) ProtoMessage() {}
 
 func (x *Subscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[31]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3160,7 +3225,7 @@ func (x *Subscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscribe.ProtoReflect.Descriptor instead.
 func (*Subscribe) Descriptor() ([]byte, []int) {
-	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{31}
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Subscribe) GetGroup() string {
@@ -3187,7 +3252,7 @@ type Unsubscribe struct {
 
 func (x *Unsubscribe) Reset() {
 	*x = Unsubscribe{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[32]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3199,7 +3264,7 @@ func (x *Unsubscribe) String() string {
 func (*Unsubscribe) ProtoMessage() {}
 
 func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[32]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3212,7 +3277,7 @@ func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unsubscribe.ProtoReflect.Descriptor instead.
 func (*Unsubscribe) Descriptor() ([]byte, []int) {
-	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{32}
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Unsubscribe) GetGroup() string {
@@ -3237,7 +3302,7 @@ type Subscribed struct {
 
 func (x *Subscribed) Reset() {
 	*x = Subscribed{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[33]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3249,7 +3314,7 @@ func (x *Subscribed) String() string {
 func (*Subscribed) ProtoMessage() {}
 
 func (x *Subscribed) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[33]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3262,7 +3327,7 @@ func (x *Subscribed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscribed.ProtoReflect.Descriptor instead.
 func (*Subscribed) Descriptor() ([]byte, []int) {
-	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{33}
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Subscribed) GetGroup() string {
@@ -3299,7 +3364,7 @@ type Unsubscribed struct {
 
 func (x *Unsubscribed) Reset() {
 	*x = Unsubscribed{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[34]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3311,7 +3376,7 @@ func (x *Unsubscribed) String() string {
 func (*Unsubscribed) ProtoMessage() {}
 
 func (x *Unsubscribed) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[34]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3324,7 +3389,7 @@ func (x *Unsubscribed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unsubscribed.ProtoReflect.Descriptor instead.
 func (*Unsubscribed) Descriptor() ([]byte, []int) {
-	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{34}
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Unsubscribed) GetGroup() string {
@@ -3354,14 +3419,16 @@ type Post struct {
 	Payload  []byte                 `protobuf:"bytes,8,opt,name=payload,proto3" json:"payload,omitempty"`
 	Mentions []string               `protobuf:"bytes,9,rep,name=mentions,proto3" json:"mentions,omitempty"`
 	// removed_by is as in Deliver.
-	RemovedBy     string `protobuf:"bytes,10,opt,name=removed_by,json=removedBy,proto3" json:"removed_by,omitempty"`
+	RemovedBy string `protobuf:"bytes,10,opt,name=removed_by,json=removedBy,proto3" json:"removed_by,omitempty"`
+	// lifetime is as in Deliver.
+	Lifetime      *Lifetime `protobuf:"bytes,11,opt,name=lifetime,proto3" json:"lifetime,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Post) Reset() {
 	*x = Post{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[35]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3373,7 +3440,7 @@ func (x *Post) String() string {
 func (*Post) ProtoMessage() {}
 
 func (x *Post) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[35]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3386,7 +3453,7 @@ func (x *Post) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Post.ProtoReflect.Descriptor instead.
 func (*Post) Descriptor() ([]byte, []int) {
-	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{35}
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Post) GetGroup() string {
@@ -3459,6 +3526,13 @@ func (x *Post) GetRemovedBy() string {
 	return ""
 }
 
+func (x *Post) GetLifetime() *Lifetime {
+	if x != nil {
+		return x.Lifetime
+	}
+	return nil
+}
+
 // Created is the first entry of every group.
 type GroupEvent_Created struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
@@ -3479,7 +3553,7 @@ type GroupEvent_Created struct {
 
 func (x *GroupEvent_Created) Reset() {
 	*x = GroupEvent_Created{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[36]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3491,7 +3565,7 @@ func (x *GroupEvent_Created) String() string {
 func (*GroupEvent_Created) ProtoMessage() {}
 
 func (x *GroupEvent_Created) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[36]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3504,7 +3578,7 @@ func (x *GroupEvent_Created) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupEvent_Created.ProtoReflect.Descriptor instead.
 func (*GroupEvent_Created) Descriptor() ([]byte, []int) {
-	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{20, 0}
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{21, 0}
 }
 
 func (x *GroupEvent_Created) GetName() string {
@@ -3575,7 +3649,7 @@ type GroupEvent_Added struct {
 
 func (x *GroupEvent_Added) Reset() {
 	*x = GroupEvent_Added{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[37]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3587,7 +3661,7 @@ func (x *GroupEvent_Added) String() string {
 func (*GroupEvent_Added) ProtoMessage() {}
 
 func (x *GroupEvent_Added) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[37]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3600,7 +3674,7 @@ func (x *GroupEvent_Added) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupEvent_Added.ProtoReflect.Descriptor instead.
 func (*GroupEvent_Added) Descriptor() ([]byte, []int) {
-	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{20, 1}
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{21, 1}
 }
 
 func (x *GroupEvent_Added) GetUsers() []string {
@@ -3627,7 +3701,7 @@ type GroupEvent_Removed struct {
 
 func (x *GroupEvent_Removed) Reset() {
 	*x = GroupEvent_Removed{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[38]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3639,7 +3713,7 @@ func (x *GroupEvent_Removed) String() string {
 func (*GroupEvent_Removed) ProtoMessage() {}
 
 func (x *GroupEvent_Removed) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[38]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3652,7 +3726,7 @@ func (x *GroupEvent_Removed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupEvent_Removed.ProtoReflect.Descriptor instead.
 func (*GroupEvent_Removed) Descriptor() ([]byte, []int) {
-	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{20, 2}
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{21, 2}
 }
 
 func (x *GroupEvent_Removed) GetUsers() []string {
@@ -3672,7 +3746,7 @@ type GroupEvent_RoleChanged struct {
 
 func (x *GroupEvent_RoleChanged) Reset() {
 	*x = GroupEvent_RoleChanged{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[39]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3684,7 +3758,7 @@ func (x *GroupEvent_RoleChanged) String() string {
 func (*GroupEvent_RoleChanged) ProtoMessage() {}
 
 func (x *GroupEvent_RoleChanged) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[39]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3697,7 +3771,7 @@ func (x *GroupEvent_RoleChanged) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupEvent_RoleChanged.ProtoReflect.Descriptor instead.
 func (*GroupEvent_RoleChanged) Descriptor() ([]byte, []int) {
-	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{20, 3}
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{21, 3}
 }
 
 func (x *GroupEvent_RoleChanged) GetMembers() []*GroupMember {
@@ -3725,7 +3799,7 @@ type GroupEvent_Updated struct {
 
 func (x *GroupEvent_Updated) Reset() {
 	*x = GroupEvent_Updated{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[40]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3737,7 +3811,7 @@ func (x *GroupEvent_Updated) String() string {
 func (*GroupEvent_Updated) ProtoMessage() {}
 
 func (x *GroupEvent_Updated) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[40]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3750,7 +3824,7 @@ func (x *GroupEvent_Updated) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupEvent_Updated.ProtoReflect.Descriptor instead.
 func (*GroupEvent_Updated) Descriptor() ([]byte, []int) {
-	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{20, 4}
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{21, 4}
 }
 
 func (x *GroupEvent_Updated) GetName() string {
@@ -3811,7 +3885,7 @@ type GroupEvent_Deleted struct {
 
 func (x *GroupEvent_Deleted) Reset() {
 	*x = GroupEvent_Deleted{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[41]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3823,7 +3897,7 @@ func (x *GroupEvent_Deleted) String() string {
 func (*GroupEvent_Deleted) ProtoMessage() {}
 
 func (x *GroupEvent_Deleted) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[41]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3836,7 +3910,7 @@ func (x *GroupEvent_Deleted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupEvent_Deleted.ProtoReflect.Descriptor instead.
 func (*GroupEvent_Deleted) Descriptor() ([]byte, []int) {
-	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{20, 5}
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{21, 5}
 }
 
 var File_rookery_client_v1_client_proto protoreflect.FileDescriptor
@@ -3982,7 +4056,7 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\tduplicate\x18\x05 \x01(\bR\tduplicate\x12\x1d\n" +
 	"\apayload\x18\x06 \x01(\fH\x00R\apayload\x88\x01\x01B\n" +
 	"\n" +
-	"\b_payload\"\xa3\x03\n" +
+	"\b_payload\"\xdc\x03\n" +
 	"\aDeliver\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12-\n" +
@@ -3998,7 +4072,11 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\n" +
 	"removed_by\x18\v \x01(\tR\tremovedBy\x12\x18\n" +
 	"\aexpires\x18\f \x01(\x04R\aexpires\x12!\n" +
-	"\ffirst_device\x18\r \x01(\rR\vfirstDevice\"1\n" +
+	"\ffirst_device\x18\r \x01(\rR\vfirstDevice\x127\n" +
+	"\blifetime\x18\x0e \x01(\v2\x1b.rookery.client.v1.LifetimeR\blifetime\"8\n" +
+	"\bLifetime\x12\x18\n" +
+	"\aseconds\x18\x01 \x01(\rR\aseconds\x12\x12\n" +
+	"\x04time\x18\x02 \x01(\x04R\x04time\"1\n" +
 	"\x05Range\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\x04R\x05first\x12\x12\n" +
 	"\x04last\x18\x02 \x01(\x04R\x04last\"\xf2\x01\n" +
@@ -4119,7 +4197,7 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\x04last\x18\x03 \x01(\x04R\x04last\"<\n" +
 	"\fUnsubscribed\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\tR\x05group\x12\x16\n" +
-	"\x06reason\x18\x02 \x01(\tR\x06reason\"\xa2\x02\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\"\xdb\x02\n" +
 	"\x04Post\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\tR\x05group\x12\x14\n" +
 	"\x05order\x18\x02 \x01(\x04R\x05order\x12\x0e\n" +
@@ -4132,7 +4210,8 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\bmentions\x18\t \x03(\tR\bmentions\x12\x1d\n" +
 	"\n" +
 	"removed_by\x18\n" +
-	" \x01(\tR\tremovedBy*\xa4\x01\n" +
+	" \x01(\tR\tremovedBy\x127\n" +
+	"\blifetime\x18\v \x01(\v2\x1b.rookery.client.v1.LifetimeR\blifetime*\xa4\x01\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\b\n" +
 	"\x04TEXT\x10\x01\x12\t\n" +
@@ -4174,7 +4253,7 @@ func file_rookery_client_v1_client_proto_rawDescGZIP() []byte {
 }
 
 var file_rookery_client_v1_client_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_rookery_client_v1_client_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
+var file_rookery_client_v1_client_proto_msgTypes = make([]protoimpl.MessageInfo, 44)
 var file_rookery_client_v1_client_proto_goTypes = []any{
 	(Kind)(0),                      // 0: rookery.client.v1.Kind
 	(Role)(0),                      // 1: rookery.client.v1.Role
@@ -4198,33 +4277,34 @@ var file_rookery_client_v1_client_proto_goTypes = []any{
 	(*Limits)(nil),                 // 19: rookery.client.v1.Limits
 	(*Sent)(nil),                   // 20: rookery.client.v1.Sent
 	(*Deliver)(nil),                // 21: rookery.client.v1.Deliver
-	(*Range)(nil),                  // 22: rookery.client.v1.Range
-	(*Receipt)(nil),                // 23: rookery.client.v1.Receipt
-	(*GroupEvent)(nil),             // 24: rookery.client.v1.GroupEvent
-	(*GroupMember)(nil),            // 25: rookery.client.v1.GroupMember
-	(*DeviceEvent)(nil),            // 26: rookery.client.v1.DeviceEvent
-	(*DeviceInfo)(nil),             // 27: rookery.client.v1.DeviceInfo
-	(*Presence)(nil),               // 28: rookery.client.v1.Presence
-	(*TypingNotice)(nil),           // 29: rookery.client.v1.TypingNotice
-	(*Signal)(nil),                 // 30: rookery.client.v1.Signal
-	(*Drained)(nil),                // 31: rookery.client.v1.Drained
-	(*Pong)(nil),                   // 32: rookery.client.v1.Pong
-	(*Error)(nil),                  // 33: rookery.client.v1.Error
-	(*GoAway)(nil),                 // 34: rookery.client.v1.GoAway
-	(*Subscribe)(nil),              // 35: rookery.client.v1.Subscribe
-	(*Unsubscribe)(nil),            // 36: rookery.client.v1.Unsubscribe
-	(*Subscribed)(nil),             // 37: rookery.client.v1.Subscribed
-	(*Unsubscribed)(nil),           // 38: rookery.client.v1.Unsubscribed
-	(*Post)(nil),                   // 39: rookery.client.v1.Post
-	(*GroupEvent_Created)(nil),     // 40: rookery.client.v1.GroupEvent.Created
-	(*GroupEvent_Added)(nil),       // 41: rookery.client.v1.GroupEvent.Added
-	(*GroupEvent_Removed)(nil),     // 42: rookery.client.v1.GroupEvent.Removed
-	(*GroupEvent_RoleChanged)(nil), // 43: rookery.client.v1.GroupEvent.RoleChanged
-	(*GroupEvent_Updated)(nil),     // 44: rookery.client.v1.GroupEvent.Updated
-	(*GroupEvent_Deleted)(nil),     // 45: rookery.client.v1.GroupEvent.Deleted
-	nil,                            // 46: rookery.client.v1.GroupEvent.Added.RolesEntry
-	(*durationpb.Duration)(nil),    // 47: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),  // 48: google.protobuf.Timestamp
+	(*Lifetime)(nil),               // 22: rookery.client.v1.Lifetime
+	(*Range)(nil),                  // 23: rookery.client.v1.Range
+	(*Receipt)(nil),                // 24: rookery.client.v1.Receipt
+	(*GroupEvent)(nil),             // 25: rookery.client.v1.GroupEvent
+	(*GroupMember)(nil),            // 26: rookery.client.v1.GroupMember
+	(*DeviceEvent)(nil),            // 27: rookery.client.v1.DeviceEvent
+	(*DeviceInfo)(nil),             // 28: rookery.client.v1.DeviceInfo
+	(*Presence)(nil),               // 29: rookery.client.v1.Presence
+	(*TypingNotice)(nil),           // 30: rookery.client.v1.TypingNotice
+	(*Signal)(nil),                 // 31: rookery.client.v1.Signal
+	(*Drained)(nil),                // 32: rookery.client.v1.Drained
+	(*Pong)(nil),                   // 33: rookery.client.v1.Pong
+	(*Error)(nil),                  // 34: rookery.client.v1.Error
+	(*GoAway)(nil),                 // 35: rookery.client.v1.GoAway
+	(*Subscribe)(nil),              // 36: rookery.client.v1.Subscribe
+	(*Unsubscribe)(nil),            // 37: rookery.client.v1.Unsubscribe
+	(*Subscribed)(nil),             // 38: rookery.client.v1.Subscribed
+	(*Unsubscribed)(nil),           // 39: rookery.client.v1.Unsubscribed
+	(*Post)(nil),                   // 40: rookery.client.v1.Post
+	(*GroupEvent_Created)(nil),     // 41: rookery.client.v1.GroupEvent.Created
+	(*GroupEvent_Added)(nil),       // 42: rookery.client.v1.GroupEvent.Added
+	(*GroupEvent_Removed)(nil),     // 43: rookery.client.v1.GroupEvent.Removed
+	(*GroupEvent_RoleChanged)(nil), // 44: rookery.client.v1.GroupEvent.RoleChanged
+	(*GroupEvent_Updated)(nil),     // 45: rookery.client.v1.GroupEvent.Updated
+	(*GroupEvent_Deleted)(nil),     // 46: rookery.client.v1.GroupEvent.Deleted
+	nil,                            // 47: rookery.client.v1.GroupEvent.Added.RolesEntry
+	(*durationpb.Duration)(nil),    // 48: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),  // 49: google.protobuf.Timestamp
 }
 var file_rookery_client_v1_client_proto_depIdxs = []int32{
 	8,  // 0: rookery.client.v1.ClientFrame.hello:type_name -> rookery.client.v1.Hello
@@ -4235,36 +4315,36 @@ var file_rookery_client_v1_client_proto_depIdxs = []int32{
 	14, // 5: rookery.client.v1.ClientFrame.watch:type_name -> rookery.client.v1.Watch
 	15, // 6: rookery.client.v1.ClientFrame.signal_to:type_name -> rookery.client.v1.SignalTo
 	16, // 7: rookery.client.v1.ClientFrame.ping:type_name -> rookery.client.v1.Ping
-	35, // 8: rookery.client.v1.ClientFrame.subscribe:type_name -> rookery.client.v1.Subscribe
-	36, // 9: rookery.client.v1.ClientFrame.unsubscribe:type_name -> rookery.client.v1.Unsubscribe
+	36, // 8: rookery.client.v1.ClientFrame.subscribe:type_name -> rookery.client.v1.Subscribe
+	37, // 9: rookery.client.v1.ClientFrame.unsubscribe:type_name -> rookery.client.v1.Unsubscribe
 	17, // 10: rookery.client.v1.ServerFrame.welcome:type_name -> rookery.client.v1.Welcome
 	20, // 11: rookery.client.v1.ServerFrame.sent:type_name -> rookery.client.v1.Sent
 	21, // 12: rookery.client.v1.ServerFrame.deliver:type_name -> rookery.client.v1.Deliver
-	23, // 13: rookery.client.v1.ServerFrame.receipt:type_name -> rookery.client.v1.Receipt
-	24, // 14: rookery.client.v1.ServerFrame.group_event:type_name -> rookery.client.v1.GroupEvent
-	26, // 15: rookery.client.v1.ServerFrame.device_event:type_name -> rookery.client.v1.DeviceEvent
-	28, // 16: rookery.client.v1.ServerFrame.presence:type_name -> rookery.client.v1.Presence
-	29, // 17: rookery.client.v1.ServerFrame.typing:type_name -> rookery.client.v1.TypingNotice
-	30, // 18: rookery.client.v1.ServerFrame.signal:type_name -> rookery.client.v1.Signal
-	31, // 19: rookery.client.v1.ServerFrame.drained:type_name -> rookery.client.v1.Drained
-	32, // 20: rookery.client.v1.ServerFrame.pong:type_name -> rookery.client.v1.Pong
-	33, // 21: rookery.client.v1.ServerFrame.error:type_name -> rookery.client.v1.Error
-	34, // 22: rookery.client.v1.ServerFrame.go_away:type_name -> rookery.client.v1.GoAway
-	39, // 23: rookery.client.v1.ServerFrame.post:type_name -> rookery.client.v1.Post
-	37, // 24: rookery.client.v1.ServerFrame.subscribed:type_name -> rookery.client.v1.Subscribed
-	38, // 25: rookery.client.v1.ServerFrame.unsubscribed:type_name -> rookery.client.v1.Unsubscribed
-	47, // 26: rookery.client.v1.Hello.heartbeat:type_name -> google.protobuf.Duration
+	24, // 13: rookery.client.v1.ServerFrame.receipt:type_name -> rookery.client.v1.Receipt
+	25, // 14: rookery.client.v1.ServerFrame.group_event:type_name -> rookery.client.v1.GroupEvent
+	27, // 15: rookery.client.v1.ServerFrame.device_event:type_name -> rookery.client.v1.DeviceEvent
+	29, // 16: rookery.client.v1.ServerFrame.presence:type_name -> rookery.client.v1.Presence
+	30, // 17: rookery.client.v1.ServerFrame.typing:type_name -> rookery.client.v1.TypingNotice
+	31, // 18: rookery.client.v1.ServerFrame.signal:type_name -> rookery.client.v1.Signal
+	32, // 19: rookery.client.v1.ServerFrame.drained:type_name -> rookery.client.v1.Drained
+	33, // 20: rookery.client.v1.ServerFrame.pong:type_name -> rookery.client.v1.Pong
+	34, // 21: rookery.client.v1.ServerFrame.error:type_name -> rookery.client.v1.Error
+	35, // 22: rookery.client.v1.ServerFrame.go_away:type_name -> rookery.client.v1.GoAway
+	40, // 23: rookery.client.v1.ServerFrame.post:type_name -> rookery.client.v1.Post
+	38, // 24: rookery.client.v1.ServerFrame.subscribed:type_name -> rookery.client.v1.Subscribed
+	39, // 25: rookery.client.v1.ServerFrame.unsubscribed:type_name -> rookery.client.v1.Unsubscribed
+	48, // 26: rookery.client.v1.Hello.heartbeat:type_name -> google.protobuf.Duration
 	6,  // 27: rookery.client.v1.Send.to:type_name -> rookery.client.v1.Conversation
 	0,  // 28: rookery.client.v1.Send.kind:type_name -> rookery.client.v1.Kind
 	10, // 29: rookery.client.v1.Send.payloads:type_name -> rookery.client.v1.DevicePayload
-	47, // 30: rookery.client.v1.Send.ttl:type_name -> google.protobuf.Duration
+	48, // 30: rookery.client.v1.Send.ttl:type_name -> google.protobuf.Duration
 	3,  // 31: rookery.client.v1.Send.push:type_name -> rookery.client.v1.Send.Push
 	6,  // 32: rookery.client.v1.Read.conversation:type_name -> rookery.client.v1.Conversation
 	6,  // 33: rookery.client.v1.Typing.conversation:type_name -> rookery.client.v1.Conversation
 	6,  // 34: rookery.client.v1.SignalTo.to:type_name -> rookery.client.v1.Conversation
-	47, // 35: rookery.client.v1.Welcome.heartbeat:type_name -> google.protobuf.Duration
+	48, // 35: rookery.client.v1.Welcome.heartbeat:type_name -> google.protobuf.Duration
 	19, // 36: rookery.client.v1.Welcome.limits:type_name -> rookery.client.v1.Limits
-	47, // 37: rookery.client.v1.Welcome.time_to_live:type_name -> google.protobuf.Duration
+	48, // 37: rookery.client.v1.Welcome.time_to_live:type_name -> google.protobuf.Duration
 	18, // 38: rookery.client.v1.Limits.sends:type_name -> rookery.client.v1.Rate
 	18, // 39: rookery.client.v1.Limits.typing:type_name -> rookery.client.v1.Rate
 	18, // 40: rookery.client.v1.Limits.watch:type_name -> rookery.client.v1.Rate
@@ -4274,38 +4354,40 @@ var file_rookery_client_v1_client_proto_depIdxs = []int32{
 	7,  // 44: rookery.client.v1.Deliver.from:type_name -> rookery.client.v1.Device
 	6,  // 45: rookery.client.v1.Deliver.conversation:type_name -> rookery.client.v1.Conversation
 	0,  // 46: rookery.client.v1.Deliver.kind:type_name -> rookery.client.v1.Kind
-	6,  // 47: rookery.client.v1.Receipt.conversation:type_name -> rookery.client.v1.Conversation
-	22, // 48: rookery.client.v1.Receipt.undelivered:type_name -> rookery.client.v1.Range
-	40, // 49: rookery.client.v1.GroupEvent.created:type_name -> rookery.client.v1.GroupEvent.Created
-	41, // 50: rookery.client.v1.GroupEvent.added:type_name -> rookery.client.v1.GroupEvent.Added
-	42, // 51: rookery.client.v1.GroupEvent.removed:type_name -> rookery.client.v1.GroupEvent.Removed
-	43, // 52: rookery.client.v1.GroupEvent.role_changed:type_name -> rookery.client.v1.GroupEvent.RoleChanged
-	44, // 53: rookery.client.v1.GroupEvent.updated:type_name -> rookery.client.v1.GroupEvent.Updated
-	45, // 54: rookery.client.v1.GroupEvent.deleted:type_name -> rookery.client.v1.GroupEvent.Deleted
-	1,  // 55: rookery.client.v1.GroupMember.role:type_name -> rookery.client.v1.Role
-	27, // 56: rookery.client.v1.DeviceEvent.linked:type_name -> rookery.client.v1.DeviceInfo
-	48, // 57: rookery.client.v1.DeviceInfo.linked_at:type_name -> google.protobuf.Timestamp
-	48, // 58: rookery.client.v1.Presence.last_seen:type_name -> google.protobuf.Timestamp
-	7,  // 59: rookery.client.v1.TypingNotice.from:type_name -> rookery.client.v1.Device
-	6,  // 60: rookery.client.v1.TypingNotice.conversation:type_name -> rookery.client.v1.Conversation
-	7,  // 61: rookery.client.v1.Signal.from:type_name -> rookery.client.v1.Device
-	7,  // 62: rookery.client.v1.Error.missing:type_name -> rookery.client.v1.Device
-	7,  // 63: rookery.client.v1.Error.extra:type_name -> rookery.client.v1.Device
-	7,  // 64: rookery.client.v1.Post.from:type_name -> rookery.client.v1.Device
-	0,  // 65: rookery.client.v1.Post.kind:type_name -> rookery.client.v1.Kind
-	2,  // 66: rookery.client.v1.GroupEvent.Created.who_may_send:type_name -> rookery.client.v1.Who
-	2,  // 67: rookery.client.v1.GroupEvent.Created.who_may_add:type_name -> rookery.client.v1.Who
-	25, // 68: rookery.client.v1.GroupEvent.Created.members:type_name -> rookery.client.v1.GroupMember
-	46, // 69: rookery.client.v1.GroupEvent.Added.roles:type_name -> rookery.client.v1.GroupEvent.Added.RolesEntry
-	25, // 70: rookery.client.v1.GroupEvent.RoleChanged.members:type_name -> rookery.client.v1.GroupMember
-	2,  // 71: rookery.client.v1.GroupEvent.Updated.who_may_send:type_name -> rookery.client.v1.Who
-	2,  // 72: rookery.client.v1.GroupEvent.Updated.who_may_add:type_name -> rookery.client.v1.Who
-	1,  // 73: rookery.client.v1.GroupEvent.Added.RolesEntry.value:type_name -> rookery.client.v1.Role
-	74, // [74:74] is the sub-list for method output_type
-	74, // [74:74] is the sub-list for method input_type
-	74, // [74:74] is the sub-list for extension type_name
-	74, // [74:74] is the sub-list for extension extendee
-	0,  // [0:74] is the sub-list for field type_name
+	22, // 47: rookery.client.v1.Deliver.lifetime:type_name -> rookery.client.v1.Lifetime
+	6,  // 48: rookery.client.v1.Receipt.conversation:type_name -> rookery.client.v1.Conversation
+	23, // 49: rookery.client.v1.Receipt.undelivered:type_name -> rookery.client.v1.Range
+	41, // 50: rookery.client.v1.GroupEvent.created:type_name -> rookery.client.v1.GroupEvent.Created
+	42, // 51: rookery.client.v1.GroupEvent.added:type_name -> rookery.client.v1.GroupEvent.Added
+	43, // 52: rookery.client.v1.GroupEvent.removed:type_name -> rookery.client.v1.GroupEvent.Removed
+	44, // 53: rookery.client.v1.GroupEvent.role_changed:type_name -> rookery.client.v1.GroupEvent.RoleChanged
+	45, // 54: rookery.client.v1.GroupEvent.updated:type_name -> rookery.client.v1.GroupEvent.Updated
+	46, // 55: rookery.client.v1.GroupEvent.deleted:type_name -> rookery.client.v1.GroupEvent.Deleted
+	1,  // 56: rookery.client.v1.GroupMember.role:type_name -> rookery.client.v1.Role
+	28, // 57: rookery.client.v1.DeviceEvent.linked:type_name -> rookery.client.v1.DeviceInfo
+	49, // 58: rookery.client.v1.DeviceInfo.linked_at:type_name -> google.protobuf.Timestamp
+	49, // 59: rookery.client.v1.Presence.last_seen:type_name -> google.protobuf.Timestamp
+	7,  // 60: rookery.client.v1.TypingNotice.from:type_name -> rookery.client.v1.Device
+	6,  // 61: rookery.client.v1.TypingNotice.conversation:type_name -> rookery.client.v1.Conversation
+	7,  // 62: rookery.client.v1.Signal.from:type_name -> rookery.client.v1.Device
+	7,  // 63: rookery.client.v1.Error.missing:type_name -> rookery.client.v1.Device
+	7,  // 64: rookery.client.v1.Error.extra:type_name -> rookery.client.v1.Device
+	7,  // 65: rookery.client.v1.Post.from:type_name -> rookery.client.v1.Device
+	0,  // 66: rookery.client.v1.Post.kind:type_name -> rookery.client.v1.Kind
+	22, // 67: rookery.client.v1.Post.lifetime:type_name -> rookery.client.v1.Lifetime
+	2,  // 68: rookery.client.v1.GroupEvent.Created.who_may_send:type_name -> rookery.client.v1.Who
+	2,  // 69: rookery.client.v1.GroupEvent.Created.who_may_add:type_name -> rookery.client.v1.Who
+	26, // 70: rookery.client.v1.GroupEvent.Created.members:type_name -> rookery.client.v1.GroupMember
+	47, // 71: rookery.client.v1.GroupEvent.Added.roles:type_name -> rookery.client.v1.GroupEvent.Added.RolesEntry
+	26, // 72: rookery.client.v1.GroupEvent.RoleChanged.members:type_name -> rookery.client.v1.GroupMember
+	2,  // 73: rookery.client.v1.GroupEvent.Updated.who_may_send:type_name -> rookery.client.v1.Who
+	2,  // 74: rookery.client.v1.GroupEvent.Updated.who_may_add:type_name -> rookery.client.v1.Who
+	1,  // 75: rookery.client.v1.GroupEvent.Added.RolesEntry.value:type_name -> rookery.client.v1.Role
+	76, // [76:76] is the sub-list for method output_type
+	76, // [76:76] is the sub-list for method input_type
+	76, // [76:76] is the sub-list for extension type_name
+	76, // [76:76] is the sub-list for extension extendee
+	0,  // [0:76] is the sub-list for field type_name
 }
 
 func init() { file_rookery_client_v1_client_proto_init() }
@@ -4349,7 +4431,7 @@ func file_rookery_client_v1_client_proto_init() {
 	}
 	file_rookery_client_v1_client_proto_msgTypes[5].OneofWrappers = []any{}
 	file_rookery_client_v1_client_proto_msgTypes[16].OneofWrappers = []any{}
-	file_rookery_client_v1_client_proto_msgTypes[20].OneofWrappers = []any{
+	file_rookery_client_v1_client_proto_msgTypes[21].OneofWrappers = []any{
 		(*GroupEvent_Created_)(nil),
 		(*GroupEvent_Added_)(nil),
 		(*GroupEvent_Removed_)(nil),
@@ -4357,14 +4439,14 @@ func file_rookery_client_v1_client_proto_init() {
 		(*GroupEvent_Updated_)(nil),
 		(*GroupEvent_Deleted_)(nil),
 	}
-	file_rookery_client_v1_client_proto_msgTypes[29].OneofWrappers = []any{}
+	file_rookery_client_v1_client_proto_msgTypes[30].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_client_v1_client_proto_rawDesc), len(file_rookery_client_v1_client_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   43,
+			NumMessages:   44,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1614,7 +1614,9 @@ type Message struct {
 	RemovedMedia []string `protobuf:"bytes,31,rep,name=removed_media,json=removedMedia,proto3" json:"removed_media,omitempty"`
 	// generation of from, see AccountRow. It is set only in a direct message from
 	// device 0, which is the server API.
-	Generation    uint32 `protobuf:"varint,15,opt,name=generation,proto3" json:"generation,omitempty"`
+	Generation uint32 `protobuf:"varint,15,opt,name=generation,proto3" json:"generation,omitempty"`
+	// See Deliver in rookery.client.v1. From feature level 14 on.
+	Lifetime      *GroupTimer `protobuf:"bytes,28,opt,name=lifetime,proto3" json:"lifetime,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1794,6 +1796,13 @@ func (x *Message) GetGeneration() uint32 {
 		return x.Generation
 	}
 	return 0
+}
+
+func (x *Message) GetLifetime() *GroupTimer {
+	if x != nil {
+		return x.Lifetime
+	}
+	return nil
 }
 
 // DevicePayload is the payload for one device of the owner of the mailbox.
@@ -6168,7 +6177,7 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"disappears\x12\x18\n" +
 	"\aemptied\x18\x11 \x01(\bR\aemptied\x12\x17\n" +
 	"\aown_ttl\x18\x12 \x01(\bR\x06ownTtlB\x06\n" +
-	"\x04body\"\xe9\x04\n" +
+	"\x04body\"\xa3\x05\n" +
 	"\aMessage\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\tR\x04from\x12\x16\n" +
@@ -6194,7 +6203,8 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\rremoved_media\x18\x1f \x03(\tR\fremovedMedia\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x0f \x01(\rR\n" +
-	"generation\"A\n" +
+	"generation\x128\n" +
+	"\blifetime\x18\x1c \x01(\v2\x1c.rookery.store.v1.GroupTimerR\blifetime\"A\n" +
 	"\rDevicePayload\x12\x16\n" +
 	"\x06device\x18\x01 \x01(\rR\x06device\x12\x18\n" +
 	"\apayload\x18\x02 \x01(\fR\apayload\"\x9a\x01\n" +
@@ -6700,57 +6710,58 @@ var file_rookery_store_v1_store_proto_depIdxs = []int32{
 	15, // 42: rookery.store.v1.Entry.post:type_name -> rookery.store.v1.Message
 	16, // 43: rookery.store.v1.Message.payloads:type_name -> rookery.store.v1.DevicePayload
 	43, // 44: rookery.store.v1.Message.former:type_name -> rookery.store.v1.FormerMember
-	18, // 45: rookery.store.v1.Receipt.undelivered:type_name -> rookery.store.v1.Range
-	34, // 46: rookery.store.v1.DeviceEvent.linked:type_name -> rookery.store.v1.DeviceRow
-	18, // 47: rookery.store.v1.Watermark.undelivered:type_name -> rookery.store.v1.Range
-	18, // 48: rookery.store.v1.Watermark.acked:type_name -> rookery.store.v1.Range
-	18, // 49: rookery.store.v1.Watermark.uncounted:type_name -> rookery.store.v1.Range
-	18, // 50: rookery.store.v1.Watermark.dismissed:type_name -> rookery.store.v1.Range
-	25, // 51: rookery.store.v1.Watermark.timed:type_name -> rookery.store.v1.TimedRange
-	17, // 52: rookery.store.v1.ReceiptRow.receipt:type_name -> rookery.store.v1.Receipt
-	32, // 53: rookery.store.v1.AccountRow.profile:type_name -> rookery.store.v1.Profile
-	64, // 54: rookery.store.v1.AccountRow.spellings:type_name -> rookery.store.v1.Spelling
-	71, // 55: rookery.store.v1.AccountRow.rewrites:type_name -> rookery.store.v1.RewritePeriods
-	18, // 56: rookery.store.v1.AccountRow.skipped_devices:type_name -> rookery.store.v1.Range
-	72, // 57: rookery.store.v1.AccountRow.purge:type_name -> rookery.store.v1.Purge
-	18, // 58: rookery.store.v1.AccountRow.evicted_numbers:type_name -> rookery.store.v1.Range
-	31, // 59: rookery.store.v1.AccountRow.unlinked_devices:type_name -> rookery.store.v1.UnlinkedDevice
-	0,  // 60: rookery.store.v1.Profile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
-	0,  // 61: rookery.store.v1.Profile.groups:type_name -> rookery.store.v1.Profile.Privacy
-	0,  // 62: rookery.store.v1.Profile.read_receipts:type_name -> rookery.store.v1.Profile.Privacy
-	18, // 63: rookery.store.v1.DeviceRow.hidden:type_name -> rookery.store.v1.Range
-	1,  // 64: rookery.store.v1.GroupSettings.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
-	1,  // 65: rookery.store.v1.GroupSettings.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
-	2,  // 66: rookery.store.v1.GroupMember.role:type_name -> rookery.store.v1.GroupMember.Role
-	3,  // 67: rookery.store.v1.GroupEvent.change:type_name -> rookery.store.v1.GroupEvent.Change
-	37, // 68: rookery.store.v1.GroupEvent.settings:type_name -> rookery.store.v1.GroupSettings
-	38, // 69: rookery.store.v1.GroupEvent.members:type_name -> rookery.store.v1.GroupMember
-	37, // 70: rookery.store.v1.GroupRow.settings:type_name -> rookery.store.v1.GroupSettings
-	38, // 71: rookery.store.v1.GroupRow.heir:type_name -> rookery.store.v1.GroupMember
-	42, // 72: rookery.store.v1.GroupRow.leavers:type_name -> rookery.store.v1.GroupLeaver
-	45, // 73: rookery.store.v1.GroupRow.timers:type_name -> rookery.store.v1.GroupTimer
-	41, // 74: rookery.store.v1.GroupRow.remains:type_name -> rookery.store.v1.GroupRemains
-	71, // 75: rookery.store.v1.GroupRow.rewrites:type_name -> rookery.store.v1.RewritePeriods
-	49, // 76: rookery.store.v1.GroupLeaver.row:type_name -> rookery.store.v1.GroupMemberRow
-	38, // 77: rookery.store.v1.FormerMember.member:type_name -> rookery.store.v1.GroupMember
-	43, // 78: rookery.store.v1.FormerNotice.to:type_name -> rookery.store.v1.FormerMember
-	14, // 79: rookery.store.v1.FormerNotice.entry:type_name -> rookery.store.v1.Entry
-	69, // 80: rookery.store.v1.LogExpiryRow.spans:type_name -> rookery.store.v1.LogExpiryRow.Span
-	18, // 81: rookery.store.v1.LogExpiryRow.overdue:type_name -> rookery.store.v1.Range
-	24, // 82: rookery.store.v1.MemberStatus.progress:type_name -> rookery.store.v1.Watermark
-	38, // 83: rookery.store.v1.GroupMemberRow.member:type_name -> rookery.store.v1.GroupMember
-	24, // 84: rookery.store.v1.GroupMemberRow.progress:type_name -> rookery.store.v1.Watermark
-	52, // 85: rookery.store.v1.FanoutRow.cursors:type_name -> rookery.store.v1.FanoutCursor
-	18, // 86: rookery.store.v1.BranchMemberRow.spans:type_name -> rookery.store.v1.Range
-	14, // 87: rookery.store.v1.Fanout.entries:type_name -> rookery.store.v1.Entry
-	24, // 88: rookery.store.v1.GroupProgress.members:type_name -> rookery.store.v1.Watermark
-	18, // 89: rookery.store.v1.DropOlderChanges.orders:type_name -> rookery.store.v1.Range
-	47, // 90: rookery.store.v1.DevicesChanged.status:type_name -> rookery.store.v1.MemberStatus
-	91, // [91:91] is the sub-list for method output_type
-	91, // [91:91] is the sub-list for method input_type
-	91, // [91:91] is the sub-list for extension type_name
-	91, // [91:91] is the sub-list for extension extendee
-	0,  // [0:91] is the sub-list for field type_name
+	45, // 45: rookery.store.v1.Message.lifetime:type_name -> rookery.store.v1.GroupTimer
+	18, // 46: rookery.store.v1.Receipt.undelivered:type_name -> rookery.store.v1.Range
+	34, // 47: rookery.store.v1.DeviceEvent.linked:type_name -> rookery.store.v1.DeviceRow
+	18, // 48: rookery.store.v1.Watermark.undelivered:type_name -> rookery.store.v1.Range
+	18, // 49: rookery.store.v1.Watermark.acked:type_name -> rookery.store.v1.Range
+	18, // 50: rookery.store.v1.Watermark.uncounted:type_name -> rookery.store.v1.Range
+	18, // 51: rookery.store.v1.Watermark.dismissed:type_name -> rookery.store.v1.Range
+	25, // 52: rookery.store.v1.Watermark.timed:type_name -> rookery.store.v1.TimedRange
+	17, // 53: rookery.store.v1.ReceiptRow.receipt:type_name -> rookery.store.v1.Receipt
+	32, // 54: rookery.store.v1.AccountRow.profile:type_name -> rookery.store.v1.Profile
+	64, // 55: rookery.store.v1.AccountRow.spellings:type_name -> rookery.store.v1.Spelling
+	71, // 56: rookery.store.v1.AccountRow.rewrites:type_name -> rookery.store.v1.RewritePeriods
+	18, // 57: rookery.store.v1.AccountRow.skipped_devices:type_name -> rookery.store.v1.Range
+	72, // 58: rookery.store.v1.AccountRow.purge:type_name -> rookery.store.v1.Purge
+	18, // 59: rookery.store.v1.AccountRow.evicted_numbers:type_name -> rookery.store.v1.Range
+	31, // 60: rookery.store.v1.AccountRow.unlinked_devices:type_name -> rookery.store.v1.UnlinkedDevice
+	0,  // 61: rookery.store.v1.Profile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
+	0,  // 62: rookery.store.v1.Profile.groups:type_name -> rookery.store.v1.Profile.Privacy
+	0,  // 63: rookery.store.v1.Profile.read_receipts:type_name -> rookery.store.v1.Profile.Privacy
+	18, // 64: rookery.store.v1.DeviceRow.hidden:type_name -> rookery.store.v1.Range
+	1,  // 65: rookery.store.v1.GroupSettings.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
+	1,  // 66: rookery.store.v1.GroupSettings.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
+	2,  // 67: rookery.store.v1.GroupMember.role:type_name -> rookery.store.v1.GroupMember.Role
+	3,  // 68: rookery.store.v1.GroupEvent.change:type_name -> rookery.store.v1.GroupEvent.Change
+	37, // 69: rookery.store.v1.GroupEvent.settings:type_name -> rookery.store.v1.GroupSettings
+	38, // 70: rookery.store.v1.GroupEvent.members:type_name -> rookery.store.v1.GroupMember
+	37, // 71: rookery.store.v1.GroupRow.settings:type_name -> rookery.store.v1.GroupSettings
+	38, // 72: rookery.store.v1.GroupRow.heir:type_name -> rookery.store.v1.GroupMember
+	42, // 73: rookery.store.v1.GroupRow.leavers:type_name -> rookery.store.v1.GroupLeaver
+	45, // 74: rookery.store.v1.GroupRow.timers:type_name -> rookery.store.v1.GroupTimer
+	41, // 75: rookery.store.v1.GroupRow.remains:type_name -> rookery.store.v1.GroupRemains
+	71, // 76: rookery.store.v1.GroupRow.rewrites:type_name -> rookery.store.v1.RewritePeriods
+	49, // 77: rookery.store.v1.GroupLeaver.row:type_name -> rookery.store.v1.GroupMemberRow
+	38, // 78: rookery.store.v1.FormerMember.member:type_name -> rookery.store.v1.GroupMember
+	43, // 79: rookery.store.v1.FormerNotice.to:type_name -> rookery.store.v1.FormerMember
+	14, // 80: rookery.store.v1.FormerNotice.entry:type_name -> rookery.store.v1.Entry
+	69, // 81: rookery.store.v1.LogExpiryRow.spans:type_name -> rookery.store.v1.LogExpiryRow.Span
+	18, // 82: rookery.store.v1.LogExpiryRow.overdue:type_name -> rookery.store.v1.Range
+	24, // 83: rookery.store.v1.MemberStatus.progress:type_name -> rookery.store.v1.Watermark
+	38, // 84: rookery.store.v1.GroupMemberRow.member:type_name -> rookery.store.v1.GroupMember
+	24, // 85: rookery.store.v1.GroupMemberRow.progress:type_name -> rookery.store.v1.Watermark
+	52, // 86: rookery.store.v1.FanoutRow.cursors:type_name -> rookery.store.v1.FanoutCursor
+	18, // 87: rookery.store.v1.BranchMemberRow.spans:type_name -> rookery.store.v1.Range
+	14, // 88: rookery.store.v1.Fanout.entries:type_name -> rookery.store.v1.Entry
+	24, // 89: rookery.store.v1.GroupProgress.members:type_name -> rookery.store.v1.Watermark
+	18, // 90: rookery.store.v1.DropOlderChanges.orders:type_name -> rookery.store.v1.Range
+	47, // 91: rookery.store.v1.DevicesChanged.status:type_name -> rookery.store.v1.MemberStatus
+	92, // [92:92] is the sub-list for method output_type
+	92, // [92:92] is the sub-list for method input_type
+	92, // [92:92] is the sub-list for extension type_name
+	92, // [92:92] is the sub-list for extension extendee
+	0,  // [0:92] is the sub-list for field type_name
 }
 
 func init() { file_rookery_store_v1_store_proto_init() }

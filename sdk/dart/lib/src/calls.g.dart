@@ -34,8 +34,9 @@ abstract class RookeryCalls {
   /// * [media]: The ids of further files that must live as long as the message.
   /// * [payloads]: A payload for each device, for raw content without one.
   /// * [after]: The id of the previous queued message. If that has failed for want of a device or key, and its Settled event is not taken yet, this message fails too.
-  Future<Sent> send(String to, Content content, {String? replyTo, String? id, Duration? ttl, Push? push, List<String> mentions = const [], List<String> media = const [], List<DevicePayload> payloads = const [], String? after, Duration? timeout, Cancellation? cancellation}) =>
-      _session.call('send', {'to': to, 'content': content, 'replyTo': replyTo, 'id': id, if (ttl case final ttl?) 'ttl': ttl.inMilliseconds, 'push': push, 'mentions': mentions, 'media': media, 'payloads': payloads, 'after': after}, (json) => Sent.fromJson(json), timeout: timeout, cancellation: cancellation);
+  /// * [lifetime]: The conversation's last timer, which an encrypted message repeats for devices that have missed it.
+  Future<Sent> send(String to, Content content, {String? replyTo, String? id, Duration? ttl, Push? push, List<String> mentions = const [], List<String> media = const [], List<DevicePayload> payloads = const [], String? after, TimerChange? lifetime, Duration? timeout, Cancellation? cancellation}) =>
+      _session.call('send', {'to': to, 'content': content, 'replyTo': replyTo, 'id': id, if (ttl case final ttl?) 'ttl': ttl.inMilliseconds, 'push': push, 'mentions': mentions, 'media': media, 'payloads': payloads, 'after': after, 'lifetime': lifetime}, (json) => Sent.fromJson(json), timeout: timeout, cancellation: cancellation);
 
   /// Calls [send] with a text.
   /// * [to]: A user's or a group's id.
@@ -46,8 +47,9 @@ abstract class RookeryCalls {
   /// * [media]: The ids of further files that must live as long as the message.
   /// * [payloads]: A payload for each device, for raw content without one.
   /// * [after]: The id of the previous queued message. If that has failed for want of a device or key, and its Settled event is not taken yet, this message fails too.
-  Future<Sent> sendText(String to, String content, {String? replyTo, String? id, Duration? ttl, Push? push, List<String> mentions = const [], List<String> media = const [], List<DevicePayload> payloads = const [], String? after, Duration? timeout, Cancellation? cancellation}) =>
-      _session.call('send', {'to': to, 'content': content, 'replyTo': replyTo, 'id': id, if (ttl case final ttl?) 'ttl': ttl.inMilliseconds, 'push': push, 'mentions': mentions, 'media': media, 'payloads': payloads, 'after': after}, (json) => Sent.fromJson(json), timeout: timeout, cancellation: cancellation);
+  /// * [lifetime]: The conversation's last timer, which an encrypted message repeats for devices that have missed it.
+  Future<Sent> sendText(String to, String content, {String? replyTo, String? id, Duration? ttl, Push? push, List<String> mentions = const [], List<String> media = const [], List<DevicePayload> payloads = const [], String? after, TimerChange? lifetime, Duration? timeout, Cancellation? cancellation}) =>
+      _session.call('send', {'to': to, 'content': content, 'replyTo': replyTo, 'id': id, if (ttl case final ttl?) 'ttl': ttl.inMilliseconds, 'push': push, 'mentions': mentions, 'media': media, 'payloads': payloads, 'after': after, 'lifetime': lifetime}, (json) => Sent.fromJson(json), timeout: timeout, cancellation: cancellation);
 
   /// Stores a message and returns its id. Its result arrives as a Settled event.
   /// * [to]: A user's or a group's id.
@@ -58,8 +60,9 @@ abstract class RookeryCalls {
   /// * [media]: The ids of further files that must live as long as the message.
   /// * [payloads]: A payload for each device, for raw content without one.
   /// * [after]: The id of the previous queued message. If that has failed for want of a device or key, and its Settled event is not taken yet, this message fails too.
-  Future<String> queue(String to, Content content, {String? replyTo, String? id, Duration? ttl, Push? push, List<String> mentions = const [], List<String> media = const [], List<DevicePayload> payloads = const [], String? after, Duration? timeout, Cancellation? cancellation}) =>
-      _session.call('queue', {'to': to, 'content': content, 'replyTo': replyTo, 'id': id, if (ttl case final ttl?) 'ttl': ttl.inMilliseconds, 'push': push, 'mentions': mentions, 'media': media, 'payloads': payloads, 'after': after}, (json) => asString(json), timeout: timeout, cancellation: cancellation);
+  /// * [lifetime]: The conversation's last timer, which an encrypted message repeats for devices that have missed it.
+  Future<String> queue(String to, Content content, {String? replyTo, String? id, Duration? ttl, Push? push, List<String> mentions = const [], List<String> media = const [], List<DevicePayload> payloads = const [], String? after, TimerChange? lifetime, Duration? timeout, Cancellation? cancellation}) =>
+      _session.call('queue', {'to': to, 'content': content, 'replyTo': replyTo, 'id': id, if (ttl case final ttl?) 'ttl': ttl.inMilliseconds, 'push': push, 'mentions': mentions, 'media': media, 'payloads': payloads, 'after': after, 'lifetime': lifetime}, (json) => asString(json), timeout: timeout, cancellation: cancellation);
 
   /// Calls [queue] with a text.
   /// * [to]: A user's or a group's id.
@@ -70,8 +73,9 @@ abstract class RookeryCalls {
   /// * [media]: The ids of further files that must live as long as the message.
   /// * [payloads]: A payload for each device, for raw content without one.
   /// * [after]: The id of the previous queued message. If that has failed for want of a device or key, and its Settled event is not taken yet, this message fails too.
-  Future<String> queueText(String to, String content, {String? replyTo, String? id, Duration? ttl, Push? push, List<String> mentions = const [], List<String> media = const [], List<DevicePayload> payloads = const [], String? after, Duration? timeout, Cancellation? cancellation}) =>
-      _session.call('queue', {'to': to, 'content': content, 'replyTo': replyTo, 'id': id, if (ttl case final ttl?) 'ttl': ttl.inMilliseconds, 'push': push, 'mentions': mentions, 'media': media, 'payloads': payloads, 'after': after}, (json) => asString(json), timeout: timeout, cancellation: cancellation);
+  /// * [lifetime]: The conversation's last timer, which an encrypted message repeats for devices that have missed it.
+  Future<String> queueText(String to, String content, {String? replyTo, String? id, Duration? ttl, Push? push, List<String> mentions = const [], List<String> media = const [], List<DevicePayload> payloads = const [], String? after, TimerChange? lifetime, Duration? timeout, Cancellation? cancellation}) =>
+      _session.call('queue', {'to': to, 'content': content, 'replyTo': replyTo, 'id': id, if (ttl case final ttl?) 'ttl': ttl.inMilliseconds, 'push': push, 'mentions': mentions, 'media': media, 'payloads': payloads, 'after': after, 'lifetime': lifetime}, (json) => asString(json), timeout: timeout, cancellation: cancellation);
 
   /// Returns the messages that have no result yet.
   Future<List<Unsent>> unsent({Duration? timeout, Cancellation? cancellation}) =>

@@ -582,7 +582,7 @@ final class Rules extends Value {
 
 /// The server's confirmation that a message is on disk.
 final class Sent extends Value {
-  const Sent({required this.id, required this.to, required this.order, required this.time, required this.clock, this.duplicate = false, this.encrypted = false, this.rewritten});
+  const Sent({required this.id, required this.to, required this.order, required this.time, required this.clock, this.duplicate = false, this.encrypted = false, this.rewritten, this.lifetime});
 
   factory Sent.fromJson(Object? json) => Sent(
     id: asString(asObject(json)['id']),
@@ -593,6 +593,7 @@ final class Sent extends Value {
     duplicate: optional(asObject(json)['duplicate'], asBool) ?? false,
     encrypted: optional(asObject(json)['encrypted'], asBool) ?? false,
     rewritten: optional(asObject(json)['rewritten'], Content.fromJson),
+    lifetime: optional(asObject(json)['lifetime'], TimerChange.fromJson),
   );
 
   final String id;
@@ -606,6 +607,8 @@ final class Sent extends Value {
   final bool encrypted;
   /// What the server's hook has put in the message's place.
   final Content? rewritten;
+  /// The one that was sent, if the message is encrypted.
+  final TimerChange? lifetime;
 
   @override
   Map<String, Object?> toJson() => {
@@ -617,6 +620,7 @@ final class Sent extends Value {
     'duplicate': duplicate,
     'encrypted': encrypted,
     if (rewritten case final rewritten?) 'rewritten': rewritten.toJson(),
+    if (lifetime case final lifetime?) 'lifetime': lifetime.toJson(),
   };
 
   @override
@@ -1896,7 +1900,7 @@ final class UnknownEvent extends RookeryEvent {
 
 /// A message for this user, or from another of this user's devices.
 final class Message extends RookeryEvent {
-  const Message({required this.id, required this.sender, required this.conversation, required this.content, this.text, required this.seq, required this.order, required this.time, required this.clock, required this.protection, this.replyTo, this.replaces = false, this.mentions = const [], this.removedBy});
+  const Message({required this.id, required this.sender, required this.conversation, required this.content, this.text, required this.seq, required this.order, required this.time, required this.clock, required this.protection, this.replyTo, this.replaces = false, this.mentions = const [], this.removedBy, this.lifetime});
 
   factory Message.fromJson(Object? json) => Message(
     id: asString(asObject(json)['id']),
@@ -1913,6 +1917,7 @@ final class Message extends RookeryEvent {
     replaces: optional(asObject(json)['replaces'], asBool) ?? false,
     mentions: optional(asObject(json)['mentions'], listOf(asString)) ?? const [],
     removedBy: optional(asObject(json)['removedBy'], asString),
+    lifetime: optional(asObject(json)['lifetime'], TimerChange.fromJson),
   );
 
   final String id;
@@ -1934,6 +1939,8 @@ final class Message extends RookeryEvent {
   final List<String> mentions;
   /// In a deletion, the user who removed the target, or * for the backend.
   final String? removedBy;
+  /// The disappearing timer under which the message was written.
+  final TimerChange? lifetime;
 
   @override
   Map<String, Object?> toJson() => {
@@ -1952,6 +1959,7 @@ final class Message extends RookeryEvent {
     'replaces': replaces,
     'mentions': mentions,
     if (removedBy case final removedBy?) 'removedBy': removedBy,
+    if (lifetime case final lifetime?) 'lifetime': lifetime.toJson(),
   };
 
   @override
@@ -1960,7 +1968,7 @@ final class Message extends RookeryEvent {
 
 /// A message in a subscribed channel.
 final class Post extends RookeryEvent {
-  const Post({required this.id, required this.sender, required this.group, required this.content, this.text, required this.order, required this.time, this.replyTo, this.mentions = const [], this.removedBy});
+  const Post({required this.id, required this.sender, required this.group, required this.content, this.text, required this.order, required this.time, this.replyTo, this.mentions = const [], this.removedBy, this.lifetime});
 
   factory Post.fromJson(Object? json) => Post(
     id: asString(asObject(json)['id']),
@@ -1973,6 +1981,7 @@ final class Post extends RookeryEvent {
     replyTo: optional(asObject(json)['replyTo'], asString),
     mentions: optional(asObject(json)['mentions'], listOf(asString)) ?? const [],
     removedBy: optional(asObject(json)['removedBy'], asString),
+    lifetime: optional(asObject(json)['lifetime'], TimerChange.fromJson),
   );
 
   final String id;
@@ -1985,6 +1994,7 @@ final class Post extends RookeryEvent {
   final String? replyTo;
   final List<String> mentions;
   final String? removedBy;
+  final TimerChange? lifetime;
 
   @override
   Map<String, Object?> toJson() => {
@@ -1999,6 +2009,7 @@ final class Post extends RookeryEvent {
     if (replyTo case final replyTo?) 'replyTo': replyTo,
     'mentions': mentions,
     if (removedBy case final removedBy?) 'removedBy': removedBy,
+    if (lifetime case final lifetime?) 'lifetime': lifetime.toJson(),
   };
 
   @override

@@ -37,9 +37,10 @@ public sealed class Calls {
      * @param media The ids of further files that must live as long as the message.
      * @param payloads A payload for each device, for raw content without one.
      * @param after The id of the previous queued message. If that has failed for want of a device or key, and its Settled event is not taken yet, this message fails too.
+     * @param lifetime The conversation's last timer, which an encrypted message repeats for devices that have missed it.
      */
-    public suspend fun send(to: String, content: Content, replyTo: String? = null, id: String? = null, ttl: Duration? = null, push: Push? = null, mentions: List<String> = emptyList(), media: List<String> = emptyList(), payloads: List<DevicePayload> = emptyList(), after: String? = null): Sent =
-        session.call("send", Fields().with("to", to).with("content", content).with("replyTo", replyTo).with("id", id).with("ttl", ttl).with("push", push).unlessEmpty("mentions", mentions).unlessEmpty("media", media).unlessEmpty("payloads", payloads).with("after", after)) { v -> asSent(v) }
+    public suspend fun send(to: String, content: Content, replyTo: String? = null, id: String? = null, ttl: Duration? = null, push: Push? = null, mentions: List<String> = emptyList(), media: List<String> = emptyList(), payloads: List<DevicePayload> = emptyList(), after: String? = null, lifetime: TimerChange? = null): Sent =
+        session.call("send", Fields().with("to", to).with("content", content).with("replyTo", replyTo).with("id", id).with("ttl", ttl).with("push", push).unlessEmpty("mentions", mentions).unlessEmpty("media", media).unlessEmpty("payloads", payloads).with("after", after).with("lifetime", lifetime)) { v -> asSent(v) }
 
     /**
      * Stores a message, and waits until the server has it on disk. If the wait is cancelled, the message is still sent, and its result arrives as a Settled event.
@@ -51,9 +52,10 @@ public sealed class Calls {
      * @param media The ids of further files that must live as long as the message.
      * @param payloads A payload for each device, for raw content without one.
      * @param after The id of the previous queued message. If that has failed for want of a device or key, and its Settled event is not taken yet, this message fails too.
+     * @param lifetime The conversation's last timer, which an encrypted message repeats for devices that have missed it.
      */
-    public suspend fun send(to: String, content: String, replyTo: String? = null, id: String? = null, ttl: Duration? = null, push: Push? = null, mentions: List<String> = emptyList(), media: List<String> = emptyList(), payloads: List<DevicePayload> = emptyList(), after: String? = null): Sent =
-        session.call("send", Fields().with("to", to).with("content", content).with("replyTo", replyTo).with("id", id).with("ttl", ttl).with("push", push).unlessEmpty("mentions", mentions).unlessEmpty("media", media).unlessEmpty("payloads", payloads).with("after", after)) { v -> asSent(v) }
+    public suspend fun send(to: String, content: String, replyTo: String? = null, id: String? = null, ttl: Duration? = null, push: Push? = null, mentions: List<String> = emptyList(), media: List<String> = emptyList(), payloads: List<DevicePayload> = emptyList(), after: String? = null, lifetime: TimerChange? = null): Sent =
+        session.call("send", Fields().with("to", to).with("content", content).with("replyTo", replyTo).with("id", id).with("ttl", ttl).with("push", push).unlessEmpty("mentions", mentions).unlessEmpty("media", media).unlessEmpty("payloads", payloads).with("after", after).with("lifetime", lifetime)) { v -> asSent(v) }
 
     /**
      * Stores a message and returns its id. Its result arrives as a Settled event.
@@ -65,9 +67,10 @@ public sealed class Calls {
      * @param media The ids of further files that must live as long as the message.
      * @param payloads A payload for each device, for raw content without one.
      * @param after The id of the previous queued message. If that has failed for want of a device or key, and its Settled event is not taken yet, this message fails too.
+     * @param lifetime The conversation's last timer, which an encrypted message repeats for devices that have missed it.
      */
-    public suspend fun queue(to: String, content: Content, replyTo: String? = null, id: String? = null, ttl: Duration? = null, push: Push? = null, mentions: List<String> = emptyList(), media: List<String> = emptyList(), payloads: List<DevicePayload> = emptyList(), after: String? = null): String =
-        session.call("queue", Fields().with("to", to).with("content", content).with("replyTo", replyTo).with("id", id).with("ttl", ttl).with("push", push).unlessEmpty("mentions", mentions).unlessEmpty("media", media).unlessEmpty("payloads", payloads).with("after", after)) { v -> asString(v) }
+    public suspend fun queue(to: String, content: Content, replyTo: String? = null, id: String? = null, ttl: Duration? = null, push: Push? = null, mentions: List<String> = emptyList(), media: List<String> = emptyList(), payloads: List<DevicePayload> = emptyList(), after: String? = null, lifetime: TimerChange? = null): String =
+        session.call("queue", Fields().with("to", to).with("content", content).with("replyTo", replyTo).with("id", id).with("ttl", ttl).with("push", push).unlessEmpty("mentions", mentions).unlessEmpty("media", media).unlessEmpty("payloads", payloads).with("after", after).with("lifetime", lifetime)) { v -> asString(v) }
 
     /**
      * Stores a message and returns its id. Its result arrives as a Settled event.
@@ -79,9 +82,10 @@ public sealed class Calls {
      * @param media The ids of further files that must live as long as the message.
      * @param payloads A payload for each device, for raw content without one.
      * @param after The id of the previous queued message. If that has failed for want of a device or key, and its Settled event is not taken yet, this message fails too.
+     * @param lifetime The conversation's last timer, which an encrypted message repeats for devices that have missed it.
      */
-    public suspend fun queue(to: String, content: String, replyTo: String? = null, id: String? = null, ttl: Duration? = null, push: Push? = null, mentions: List<String> = emptyList(), media: List<String> = emptyList(), payloads: List<DevicePayload> = emptyList(), after: String? = null): String =
-        session.call("queue", Fields().with("to", to).with("content", content).with("replyTo", replyTo).with("id", id).with("ttl", ttl).with("push", push).unlessEmpty("mentions", mentions).unlessEmpty("media", media).unlessEmpty("payloads", payloads).with("after", after)) { v -> asString(v) }
+    public suspend fun queue(to: String, content: String, replyTo: String? = null, id: String? = null, ttl: Duration? = null, push: Push? = null, mentions: List<String> = emptyList(), media: List<String> = emptyList(), payloads: List<DevicePayload> = emptyList(), after: String? = null, lifetime: TimerChange? = null): String =
+        session.call("queue", Fields().with("to", to).with("content", content).with("replyTo", replyTo).with("id", id).with("ttl", ttl).with("push", push).unlessEmpty("mentions", mentions).unlessEmpty("media", media).unlessEmpty("payloads", payloads).with("after", after).with("lifetime", lifetime)) { v -> asString(v) }
 
     /**
      * Returns the messages that have no result yet.

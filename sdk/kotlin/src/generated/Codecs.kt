@@ -136,6 +136,7 @@ internal fun asSent(v: Any?): Sent {
         asBool(o["duplicate"]),
         asBool(o["encrypted"]),
         o["rewritten"]?.let { asContent(it) },
+        o["lifetime"]?.let { asTimerChange(it) },
     )
 }
 
@@ -587,6 +588,7 @@ internal fun asMessage(v: Any?): Message {
         asBool(o["replaces"]),
         asList(o["mentions"]) { e -> asString(e) },
         o["removedBy"]?.let { asString(it) },
+        o["lifetime"]?.let { asTimerChange(it) },
     )
 }
 
@@ -603,6 +605,7 @@ internal fun asPost(v: Any?): Post {
         o["replyTo"]?.let { asString(it) },
         asList(o["mentions"]) { e -> asString(e) },
         o["removedBy"]?.let { asString(it) },
+        o["lifetime"]?.let { asTimerChange(it) },
     )
 }
 
@@ -803,7 +806,7 @@ internal fun encode(v: Any): Any = when (v) {
     is Status -> Fields().with("state", v.state).with("me", v.me).with("node", v.node).with("unsent", v.unsent).with("limits", v.limits).with("history", v.history).with("cannot", v.cannot).with("error", v.error).with("retryAt", v.retryAt).unlessEmpty("erasures", v.erasures)
     is Limits -> Fields().with("payload", v.payload).with("devicePayloads", v.devicePayloads).with("signal", v.signal).with("inFlightPerConversation", v.inFlightPerConversation).with("inFlight", v.inFlight).with("watched", v.watched)
     is Rules -> Fields().with("startChats", v.startChats).with("createGroups", v.createGroups).with("editProfile", v.editProfile).with("lookUp", v.lookUp).with("encrypt", v.encrypt)
-    is Sent -> Fields().with("id", v.id).with("to", v.to).with("order", v.order).with("time", v.time).with("clock", v.clock).unlessEmpty("duplicate", v.duplicate).unlessEmpty("encrypted", v.encrypted).with("rewritten", v.rewritten)
+    is Sent -> Fields().with("id", v.id).with("to", v.to).with("order", v.order).with("time", v.time).with("clock", v.clock).unlessEmpty("duplicate", v.duplicate).unlessEmpty("encrypted", v.encrypted).with("rewritten", v.rewritten).with("lifetime", v.lifetime)
     is Unsent -> Fields().with("id", v.id).with("to", v.to).with("content", v.content).with("replyTo", v.replyTo).unlessEmpty("mentions", v.mentions)
     is Media -> Fields().with("id", v.id).with("sha256", v.sha256).unlessEmpty("key", v.key).unlessEmpty("contentType", v.contentType).unlessEmpty("size", v.size).unlessEmpty("name", v.name).unlessEmpty("width", v.width).unlessEmpty("height", v.height).unlessEmpty("durationMs", v.durationMs).unlessEmpty("thumbnail", v.thumbnail).unlessEmpty("caption", v.caption)
     is MediaLink -> Fields().with("url", v.url).with("expiresAt", v.expiresAt)

@@ -251,6 +251,8 @@ public data class Sent(
     val encrypted: Boolean = false,
     /** What the server's hook has put in the message's place. */
     val rewritten: Content? = null,
+    /** The one that was sent, if the message is encrypted. */
+    val lifetime: TimerChange? = null,
 )
 
 /** A queued message. */
@@ -665,6 +667,8 @@ public data class Message(
     val mentions: List<String> = emptyList(),
     /** In a deletion, the user who removed the target, or * for the backend. */
     val removedBy: String? = null,
+    /** The disappearing timer under which the message was written. */
+    val lifetime: TimerChange? = null,
 ) : Event()
 
 /** A message in a subscribed channel. */
@@ -679,6 +683,7 @@ public data class Post(
     val replyTo: String? = null,
     val mentions: List<String> = emptyList(),
     val removedBy: String? = null,
+    val lifetime: TimerChange? = null,
 ) : Event()
 
 /** The orders up to which a conversation is delivered and read. */

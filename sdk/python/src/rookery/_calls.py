@@ -109,6 +109,7 @@ class Calls(ABC):
         media: Sequence[str] = (),
         payloads: Sequence[m.DevicePayload] = (),
         after: str | None = None,
+        lifetime: m.TimerChange | None = None,
         timeout: v.Timeout = None,
     ) -> m.Sent:
         """Stores a message, and waits until the server has it on disk. If the wait is cancelled, the message is still sent, and its result arrives as a Settled event.
@@ -122,6 +123,7 @@ class Calls(ABC):
             media: The ids of further files that must live as long as the message.
             payloads: A payload for each device, for raw content without one.
             after: The id of the previous queued message. If that has failed for want of a device or key, and its Settled event is not taken yet, this message fails too.
+            lifetime: The conversation's last timer, which an encrypted message repeats for devices that have missed it.
         """
         answer = self._call("send", {
             "to": to,
@@ -134,6 +136,7 @@ class Calls(ABC):
             "media": media or None,
             "payloads": payloads or None,
             "after": after,
+            "lifetime": lifetime,
         }, timeout)
         return c.decode_sent(answer["result"])
 
@@ -150,6 +153,7 @@ class Calls(ABC):
         media: Sequence[str] = (),
         payloads: Sequence[m.DevicePayload] = (),
         after: str | None = None,
+        lifetime: m.TimerChange | None = None,
         timeout: v.Timeout = None,
     ) -> str:
         """Stores a message and returns its id. Its result arrives as a Settled event.
@@ -163,6 +167,7 @@ class Calls(ABC):
             media: The ids of further files that must live as long as the message.
             payloads: A payload for each device, for raw content without one.
             after: The id of the previous queued message. If that has failed for want of a device or key, and its Settled event is not taken yet, this message fails too.
+            lifetime: The conversation's last timer, which an encrypted message repeats for devices that have missed it.
         """
         answer: dict[str, str] = self._call("queue", {
             "to": to,
@@ -175,6 +180,7 @@ class Calls(ABC):
             "media": media or None,
             "payloads": payloads or None,
             "after": after,
+            "lifetime": lifetime,
         }, timeout)
         return answer["result"]
 
@@ -1199,6 +1205,7 @@ class AsyncCalls(ABC):
         media: Sequence[str] = (),
         payloads: Sequence[m.DevicePayload] = (),
         after: str | None = None,
+        lifetime: m.TimerChange | None = None,
         timeout: v.Timeout = None,
     ) -> m.Sent:
         """Stores a message, and waits until the server has it on disk. If the wait is cancelled, the message is still sent, and its result arrives as a Settled event.
@@ -1212,6 +1219,7 @@ class AsyncCalls(ABC):
             media: The ids of further files that must live as long as the message.
             payloads: A payload for each device, for raw content without one.
             after: The id of the previous queued message. If that has failed for want of a device or key, and its Settled event is not taken yet, this message fails too.
+            lifetime: The conversation's last timer, which an encrypted message repeats for devices that have missed it.
         """
         answer = await self._call("send", {
             "to": to,
@@ -1224,6 +1232,7 @@ class AsyncCalls(ABC):
             "media": media or None,
             "payloads": payloads or None,
             "after": after,
+            "lifetime": lifetime,
         }, timeout)
         return c.decode_sent(answer["result"])
 
@@ -1240,6 +1249,7 @@ class AsyncCalls(ABC):
         media: Sequence[str] = (),
         payloads: Sequence[m.DevicePayload] = (),
         after: str | None = None,
+        lifetime: m.TimerChange | None = None,
         timeout: v.Timeout = None,
     ) -> str:
         """Stores a message and returns its id. Its result arrives as a Settled event.
@@ -1253,6 +1263,7 @@ class AsyncCalls(ABC):
             media: The ids of further files that must live as long as the message.
             payloads: A payload for each device, for raw content without one.
             after: The id of the previous queued message. If that has failed for want of a device or key, and its Settled event is not taken yet, this message fails too.
+            lifetime: The conversation's last timer, which an encrypted message repeats for devices that have missed it.
         """
         answer: dict[str, str] = await self._call("queue", {
             "to": to,
@@ -1265,6 +1276,7 @@ class AsyncCalls(ABC):
             "media": media or None,
             "payloads": payloads or None,
             "after": after,
+            "lifetime": lifetime,
         }, timeout)
         return answer["result"]
 

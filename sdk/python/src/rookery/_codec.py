@@ -85,6 +85,7 @@ def decode_sent(j: Any) -> m.Sent:
         duplicate=j.get("duplicate", False),
         encrypted=j.get("encrypted", False),
         rewritten=None if j.get("rewritten") is None else decode_content(j["rewritten"]),
+        lifetime=None if j.get("lifetime") is None else decode_timer_change(j["lifetime"]),
     )
 
 
@@ -484,6 +485,7 @@ def decode_message(j: Any) -> m.Message:
         replaces=j.get("replaces", False),
         mentions=j.get("mentions", []),
         removed_by=j.get("removedBy"),
+        lifetime=None if j.get("lifetime") is None else decode_timer_change(j["lifetime"]),
     )
 
 
@@ -499,6 +501,7 @@ def decode_post(j: Any) -> m.Post:
         reply_to=j.get("replyTo"),
         mentions=j.get("mentions", []),
         removed_by=j.get("removedBy"),
+        lifetime=None if j.get("lifetime") is None else decode_timer_change(j["lifetime"]),
     )
 
 

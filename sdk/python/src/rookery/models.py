@@ -205,6 +205,8 @@ class Sent:
     encrypted: bool = False
     rewritten: Content | None = None
     """What the server's hook has put in the message's place."""
+    lifetime: TimerChange | None = None
+    """The one that was sent, if the message is encrypted."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -685,6 +687,8 @@ class Message:
     mentions: Sequence[str] = field(default_factory=list)
     removed_by: str | None = None
     """In a deletion, the user who removed the target, or * for the backend."""
+    lifetime: TimerChange | None = None
+    """The disappearing timer under which the message was written."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -702,6 +706,7 @@ class Post:
     reply_to: str | None = None
     mentions: Sequence[str] = field(default_factory=list)
     removed_by: str | None = None
+    lifetime: TimerChange | None = None
 
 
 @dataclass(frozen=True, slots=True)

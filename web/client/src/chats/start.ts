@@ -29,7 +29,7 @@ export async function start(model: Model, onStored: OnStored): Promise<Started> 
   await model.refresh();
 
   const sender = new Sender(model);
-  const sync = new Sync(model, (group) => sender.queue.offerTimer(group));
+  const sync = new Sync(model);
   receivers.delete(model.client); // the claim of openChats would refuse this handler too
   model.client.receiveBatch(async (events) => {
     const unread = await inTurn(model, () => storeEvents(model, events));

@@ -111,7 +111,7 @@ export class ServerCalls extends Transport {
       params,
       ids: { id },
       query: ["after", "limit", "details", "unread"],
-      output: { conversations: { time: "uint64", order: "uint64", readUpTo: "uint64", last: { deliver: { seq: "uint64", order: "uint64", time: "uint64", expires: "uint64", payload: "bytes" }, groupEvent: { seq: "uint64", order: "uint64", time: "uint64", created: { members: { epoch: "uint64" } }, roleChanged: { members: { epoch: "uint64" } }, updated: { members: { epoch: "uint64" } } }, post: { order: "uint64", time: "uint64", payload: "bytes" } }, receipt: { deliveredUpTo: "uint64", readUpTo: "uint64", undelivered: { first: "uint64", last: "uint64" } } } },
+      output: { conversations: { time: "uint64", order: "uint64", readUpTo: "uint64", last: { deliver: { seq: "uint64", order: "uint64", time: "uint64", expires: "uint64", lifetime: { time: "uint64" }, payload: "bytes" }, groupEvent: { seq: "uint64", order: "uint64", time: "uint64", created: { members: { epoch: "uint64" } }, roleChanged: { members: { epoch: "uint64" } }, updated: { members: { epoch: "uint64" } } }, post: { order: "uint64", time: "uint64", lifetime: { time: "uint64" }, payload: "bytes" } }, receipt: { deliveredUpTo: "uint64", readUpTo: "uint64", undelivered: { first: "uint64", last: "uint64" } } } },
     }, options);
   }
 
@@ -123,7 +123,7 @@ export class ServerCalls extends Transport {
       params,
       ids: { id, conversation },
       query: ["limit", "before", "after", "around"],
-      output: { messages: { deliver: { seq: "uint64", order: "uint64", time: "uint64", expires: "uint64", payload: "bytes" }, groupEvent: { seq: "uint64", order: "uint64", time: "uint64", created: { members: { epoch: "uint64" } }, roleChanged: { members: { epoch: "uint64" } }, updated: { members: { epoch: "uint64" } } }, post: { order: "uint64", time: "uint64", payload: "bytes" } } },
+      output: { messages: { deliver: { seq: "uint64", order: "uint64", time: "uint64", expires: "uint64", lifetime: { time: "uint64" }, payload: "bytes" }, groupEvent: { seq: "uint64", order: "uint64", time: "uint64", created: { members: { epoch: "uint64" } }, roleChanged: { members: { epoch: "uint64" } }, updated: { members: { epoch: "uint64" } } }, post: { order: "uint64", time: "uint64", lifetime: { time: "uint64" }, payload: "bytes" } } },
     }, options);
   }
 
@@ -480,7 +480,7 @@ export class ServerCalls extends Transport {
       params,
       ids: { group },
       query: ["limit", "before", "after", "around"],
-      output: { messages: { deliver: { seq: "uint64", order: "uint64", time: "uint64", expires: "uint64", payload: "bytes" }, groupEvent: { seq: "uint64", order: "uint64", time: "uint64", created: { members: { epoch: "uint64" } }, roleChanged: { members: { epoch: "uint64" } }, updated: { members: { epoch: "uint64" } } }, post: { order: "uint64", time: "uint64", payload: "bytes" } } },
+      output: { messages: { deliver: { seq: "uint64", order: "uint64", time: "uint64", expires: "uint64", lifetime: { time: "uint64" }, payload: "bytes" }, groupEvent: { seq: "uint64", order: "uint64", time: "uint64", created: { members: { epoch: "uint64" } }, roleChanged: { members: { epoch: "uint64" } }, updated: { members: { epoch: "uint64" } } }, post: { order: "uint64", time: "uint64", lifetime: { time: "uint64" }, payload: "bytes" } } },
     }, options);
   }
 
@@ -493,7 +493,7 @@ export class ServerCalls extends Transport {
       ids: { group },
       query: ["after", "limit"],
       input: { after: "uint64" },
-      output: { messages: { deliver: { seq: "uint64", order: "uint64", time: "uint64", expires: "uint64", payload: "bytes" }, groupEvent: { seq: "uint64", order: "uint64", time: "uint64", created: { members: { epoch: "uint64" } }, roleChanged: { members: { epoch: "uint64" } }, updated: { members: { epoch: "uint64" } } }, post: { order: "uint64", time: "uint64", payload: "bytes" } }, next: "uint64" },
+      output: { messages: { deliver: { seq: "uint64", order: "uint64", time: "uint64", expires: "uint64", lifetime: { time: "uint64" }, payload: "bytes" }, groupEvent: { seq: "uint64", order: "uint64", time: "uint64", created: { members: { epoch: "uint64" } }, roleChanged: { members: { epoch: "uint64" } }, updated: { members: { epoch: "uint64" } } }, post: { order: "uint64", time: "uint64", lifetime: { time: "uint64" }, payload: "bytes" } }, next: "uint64" },
     }, options);
   }
 

@@ -73,6 +73,14 @@ export interface Sender {
 
 export type Kind = "TEXT" | "IMAGE" | "VIDEO" | "AUDIO" | "DOCUMENT" | "LOCATION" | "CONTACT" | "STATUS" | "ENCRYPTED" | "CONTROL" | "CUSTOM";
 
+/** The chat's disappearing timer when the server accepted a plaintext message. Absent if the chat never had one, and in the history. */
+export interface Lifetime {
+  /** Absent if the timer was turned off. */
+  seconds?: number;
+  /** The time of the message that set the timer. */
+  time: bigint;
+}
+
 export interface Message {
   seq?: bigint;
   id: string;
@@ -88,7 +96,8 @@ export interface Message {
   expires?: bigint;
   /** In a direct message from device 0, if the sender's name has had an earlier owner: this owner's first device. */
   firstDevice?: number;
-  /** User ids, or `*key` if the message has passed the hook or the rules only as a key. */
+  lifetime?: Lifetime;
+  /** User ids, or `*key` if the message has passed the hook or the rules only as a key, or `*restricted` if it is encrypted and its sender may only react and delete. */
   mentions?: string[];
   /** This device's own payload, if the sender gave one per device. */
   payload?: Uint8Array;
@@ -169,6 +178,7 @@ export interface Post {
   removedBy?: string;
   /** Members who are notified even if they have muted the group. */
   mentions?: string[];
+  lifetime?: Lifetime;
   payload?: Uint8Array;
 }
 
@@ -497,7 +507,7 @@ export interface WebhookMessage {
   replyTo?: string;
   /** The files that the payload points to. */
   media?: string[];
-  /** User ids, or `*key` if the message has passed the hook or the rules only as a key. */
+  /** User ids, or `*key` if the message has passed the hook or the rules only as a key, or `*restricted` if it is encrypted and its sender may only react and delete. */
   mentions?: string[];
   removedBy?: string;
 }

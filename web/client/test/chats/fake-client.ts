@@ -31,7 +31,7 @@ export class FakeClient {
   readonly user = "me";
   device = 1;
   state: sdk.ConnectionState = { status: "online", synced: false, history: true };
-  outbox: (sdk.Outgoing & { after?: string })[] = [];
+  outbox: (sdk.Outgoing & { after?: string; lifetime?: sdk.Lifetime })[] = [];
 
   /** What the server has. `entries` are both its newest page and its groups' log. */
   server = {
@@ -84,9 +84,13 @@ export class FakeClient {
     this.server.read = order;
   }
 
-  async queue(conversation: string, content: sdk.Content, { id = "", replyTo, after, safetyNumber }: sdk.SendOptions) {
+  async queue(
+    conversation: string,
+    content: sdk.Content,
+    { id = "", replyTo, after, safetyNumber, lifetime }: sdk.SendOptions,
+  ) {
     const message = { conversation, content, id, replyTo, queuedAt: Date.now(), ...(safetyNumber && { safetyNumber }) };
-    this.outbox.push(after ? { ...message, after } : message);
+    this.outbox.push({ ...message, ...(after && { after }), ...(lifetime && { lifetime }) });
     this.#emit({ type: "queued", message });
     return message;
   }

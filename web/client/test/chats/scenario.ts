@@ -1,6 +1,8 @@
 // Runs the files of sdk/conformance/chats, whose README.md has their format. It also runs in a browser.
 import type { ChatMessage, Chats, ChatsOptions } from "../../src/chats/index.js";
-import type { Content, IncomingEvent, Protection } from "../../src/index.js";
+import { timeOf } from "../../src/chats/rules/positions.js";
+import { adoptedPrefix } from "../../src/chats/rules/timers.js";
+import type { Content, IncomingEvent, Lifetime, Protection } from "../../src/index.js";
 import { settled, type FakeClient } from "./fake-client.js";
 import { sealed, stamp, text } from "./testing.js";
 
@@ -62,10 +64,12 @@ function commandsOf(
   { client, chats }: Tab,
   conversation: string,
   ids: Map<string, string>,
+  lifetimes: Map<string | undefined, Lifetime | undefined>,
 ): Record<string, (args: Args, below: Args[]) => unknown> {
   const timeline = chats.timeline(conversation);
   const idOf = (name = "") => ids.get(name) ?? name;
-  const nameOf = (id: string) => [...ids].find((entry) => entry[1] === id)?.[0] ?? id;
+  const nameOf = (id: string) =>
+    id.startsWith(adoptedPrefix) ? "adopted" : ([...ids].find((entry) => entry[1] === id)?.[0] ?? id);
   const queued = (name?: string) => client.outbox.find(({ id }) => id === idOf(name)) ?? fail(`${name} is not queued`);
   const shown = (name?: string) => timeline.getSnapshot().messages.filter(({ id }) => !name || id === idOf(name));
 
@@ -82,14 +86,26 @@ function commandsOf(
       protection: args.protection as Protection | undefined,
       replaces: args.replaces ? true : undefined,
       removedBy: args.removedBy,
+      lifetime: args.lifetime
+        ? { seconds: Number(args.lifetime), clock: args.setAt && stamp(Number(args.setAt)).clock }
+        : undefined,
     },
   });
 
   return {
     message: (args) => client.deliver(eventOf(args)),
-    queue: async ({ id = "", text = "" }) => ids.set(id, await timeline.send(text)),
-    sent: (args) =>
-      client.deliver({ type: "sent", message: { ...eventOf(args).message, content: queued(args.id).content } }),
+    async queue(args) {
+      ids.set(args.id ?? "", await timeline.send(contentOf(args)));
+      lifetimes.set(args.id, client.outbox.at(-1)?.lifetime);
+    },
+    lifetime({ id }) {
+      const { seconds = 0, clock } = lifetimes.get(id) ?? {};
+      return [`${seconds} seconds${clock ? `, set at ${timeOf(clock) / 1000}` : ""}`];
+    },
+    sent(args) {
+      const { content, lifetime } = queued(args.id);
+      return client.deliver({ type: "sent", message: { ...eventOf(args).message, content, lifetime } });
+    },
     refused: ({ id }) => client.deliver({ type: "failed", message: queued(id), error: refusal }),
     receipt: (args) => client.deliver({ type: "receipt", conversation, by: args.by ?? "", ...receiptOf(args) }),
     readability: ({ id, user = "", readable }) =>
@@ -126,6 +142,7 @@ function commandsOf(
 
 class Scenario {
   readonly #ids = new Map<string, string>();
+  readonly #lifetimes = new Map<string | undefined, Lifetime | undefined>();
   #first?: Tab;
   #second?: Tab;
 
@@ -139,7 +156,8 @@ class Scenario {
     this.#first ??= await this.#open();
     if (this.setup.shared) this.#second ??= await this.#open(this.#first.client, { status: "offline" });
     const runIn = async (tab: Tab) => {
-      const command = commandsOf(tab, this.conversation, this.#ids)[name] ?? fail(`unknown command ${name}`);
+      const command =
+        commandsOf(tab, this.conversation, this.#ids, this.#lifetimes)[name] ?? fail(`unknown command ${name}`);
       const output = await command(args, below);
       await settled();
       return Array.isArray(output) ? output.map((line) => `${line}\n`).join("") : "";

@@ -1,9 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { StoredEvent } from "../../src/index.js";
 import { record } from "../../src/chats/rules/record.js";
 import { replay, replayTimers } from "../../src/chats/rules/replay.js";
-import { adoptTimers, missingTimers, oweTimerOnJoining, untoldTimer } from "../../src/chats/rules/timers.js";
+import { adoptTimers, lifetimeAt, missingTimers, oweTimerOnJoining } from "../../src/chats/rules/timers.js";
 import { from, having, History, said, stamp, text } from "./testing.js";
 
 await test("a timer covers the messages after it, in whichever order they are stored", async () => {
@@ -85,29 +84,31 @@ await test("a device without the history gets the timer, which does not undo a l
   );
 });
 
-await test("a timer is set again after a reset of keys, unless a change may have been missed", async () => {
-  const history = new History();
-  const chat = await history.chat("ann");
-  const direct = (order: number, more = {}): StoredEvent => ({
-    type: "message",
-    message: {
-      conversation: "ann",
-      id: `d${order}`,
-      from: { user: "ann", device: 1 },
-      order,
-      ...stamp(order),
-      content: { type: "timer", seconds: 60 },
-      ...more,
-    },
-  });
-  const reset: StoredEvent = { type: "trust", change: "safetyNumberChanged", user: "ann", device: 0 };
-  const unreadable = direct(3, { protection: "unreadable", content: { type: "raw", kind: "ENCRYPTED" } });
-  const untold = [];
-  for (const event of [direct(1), reset, direct(2), unreadable, reset]) {
-    await history.add(event);
-    untold.push(untoldTimer(chat));
+await test("the user's messages do not pass the server's timer on as a member's, also not from another device", async () => {
+  const [old, fresh] = [new History(), new History()];
+  await adoptTimers(old, await old.chat("g_1"), [{ seconds: 1, ...stamp(9) }], []);
+  const passed = replay([...old.messages.values()], () => "");
+  await record(
+    fresh,
+    passed.map((message) => ({ type: "message", message })),
+    "import",
+  );
+  for (const history of [old, fresh]) assert.deepEqual(lifetimeAt(await history.chat("g_1")), { seconds: 1 });
+});
+
+await test("a history passes on when an adopted timer was set", async () => {
+  const old = new History();
+  const lifetime = { seconds: 60, clock: stamp(2).clock };
+  await old.add(having({ lifetime }, said(5)));
+  for (const passed of [replay([...old.messages.values()], () => ""), replayTimers([await old.chat("g_1")], [])]) {
+    const fresh = new History();
+    await record(
+      fresh,
+      passed.map((message) => ({ type: "message", message })),
+      "import",
+    );
+    assert.deepEqual(lifetimeAt(await fresh.chat("g_1")), lifetime);
   }
-  assert.deepEqual(untold, [0, 60, 0, 0, 0]);
 });
 
 await test("a backdated joining brings no timer for the encrypted messages that are here", async () => {

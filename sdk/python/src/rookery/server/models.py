@@ -94,6 +94,15 @@ Kind = Literal["TEXT", "IMAGE", "VIDEO", "AUDIO", "DOCUMENT", "LOCATION", "CONTA
 
 
 @dataclass(frozen=True, kw_only=True)
+class Lifetime(Model):
+    """The chat's disappearing timer when the server accepted a plaintext message. Absent if the chat never had one, and in the history."""
+    seconds: int | None = None
+    """Absent if the timer was turned off."""
+    time: int
+    """The time of the message that set the timer."""
+
+
+@dataclass(frozen=True, kw_only=True)
 class Message(Model):
     seq: int | None = None
     id: str
@@ -109,8 +118,9 @@ class Message(Model):
     """In a mailbox: the end of the sender's `ttl`, in the form of `time`."""
     first_device: int | None = None
     """In a direct message from device 0, if the sender's name has had an earlier owner: this owner's first device."""
+    lifetime: Lifetime | None = None
     mentions: list[str] = field(default_factory=list)
-    """User ids, or `*key` if the message has passed the hook or the rules only as a key."""
+    """User ids, or `*key` if the message has passed the hook or the rules only as a key, or `*restricted` if it is encrypted and its sender may only react and delete."""
     payload: bytes | None = field(default=None, repr=False)
     """This device's own payload, if the sender gave one per device."""
 
@@ -199,6 +209,7 @@ class Post(Model):
     """In a `delete` that the server has made: the user who removed the message, or `*` for the backend."""
     mentions: list[str] = field(default_factory=list)
     """Members who are notified even if they have muted the group."""
+    lifetime: Lifetime | None = None
     payload: bytes | None = field(default=None, repr=False)
 
 
@@ -571,7 +582,7 @@ class WebhookMessage(Model):
     media: list[str] = field(default_factory=list)
     """The files that the payload points to."""
     mentions: list[str] = field(default_factory=list)
-    """User ids, or `*key` if the message has passed the hook or the rules only as a key."""
+    """User ids, or `*key` if the message has passed the hook or the rules only as a key, or `*restricted` if it is encrypted and its sender may only react and delete."""
     removed_by: str | None = None
 
 

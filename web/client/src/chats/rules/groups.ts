@@ -56,7 +56,6 @@ async function applyEvent(records: Records, chat: Chat, event: GroupEvent): Prom
       break;
     case "added":
       if (namesUser) await join(records, chat, event);
-      else chat.timerState ??= "untold";
       break;
     case "removed":
       await endWarnings(records, chat, change.users);

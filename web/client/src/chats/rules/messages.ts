@@ -7,11 +7,21 @@ import { changesOthers, isAmendment, isChannel, isPlaceholder, isSuspect, isUnkn
 import { carriesMarks, endRequest, hasMark, recordMarks } from "./marks.js";
 import { isMentioned } from "./mentions.js";
 import { isCiphertext, noteEncryptedSince } from "./plaintext.js";
-import { positionOf } from "./positions.js";
+import { clockOf, positionOf, shiftClock } from "./positions.js";
 import { takeEarlyReport } from "./receipts.js";
 import { openReports } from "./reports.js";
 import type { Body, Chat, Message, Records, Source } from "./rows.js";
-import { addTimer, applyTimers, dropTimersAhead, expiryOf, oweTimer, timerAhead, timerAt } from "./timers.js";
+import {
+  addTimer,
+  adoptTimer,
+  applyTimers,
+  dropTimersAhead,
+  expiryOf,
+  hasMissedTimer,
+  oweTimer,
+  timerAhead,
+  timerAt,
+} from "./timers.js";
 import { noteOrder } from "./undone.js";
 import { noteUnfetched } from "./unfetched.js";
 import { addUnread, canBeUnread, markUnseen } from "./unread.js";
@@ -110,9 +120,12 @@ async function store(records: Records, chat: Chat, arrival: Arrival, body: Body,
   const isNew = arrival.source === "live" && message.time === arrival.time; // a repair keeps its placeholder's time
   if (body.type === "timer") {
     if (isNew) dropTimersAhead(chat, message.time);
-    addTimer(chat, body.seconds, message.position);
-    // A timer that had to be repaired comes after the messages that it applies to.
-    if (arrival.source === "live") await applyTimers(records, chat, await records.since(chat.id, message.position));
+    addTimer(chat, body.seconds, message.position, message.lifetime?.clock);
+    await applyToLater(records, chat, arrival, message.position);
+  } else if (arrival.lifetime && isVouchedFor(arrival) && hasMissedTimer(chat, message.position, arrival.lifetime)) {
+    if (isNew) dropTimersAhead(chat, message.time);
+    await adoptTimer(records, chat, arrival.lifetime, shiftClock(clockOf(message.position), -1));
+    await applyToLater(records, chat, arrival, message.position);
   }
   const ahead = isNew ? timerAhead(chat, message.time) : undefined;
   const expiresAt = expiryOf(message, ahead ?? (timerAt(chat, message.position) || timerBeforeJoining(chat, arrival)));
@@ -125,13 +138,24 @@ async function store(records: Records, chat: Chat, arrival: Arrival, body: Body,
   return message;
 }
 
+/** A timer that had to be repaired comes after the messages that it applies to. */
+async function applyToLater(records: Records, chat: Chat, { source }: Arrival, position: string): Promise<void> {
+  if (source === "live") await applyTimers(records, chat, await records.since(chat.id, position));
+}
+
+/** The lifetime of plaintext is the server's copy of the chat's timer, and so adds nothing to that timer. */
+function ownLifetime({ lifetime, protection, content }: Arrival): Pick<Message, "lifetime"> {
+  if (lifetime && content.type === "timer") return { lifetime }; // another device has adopted it
+  return lifetime?.seconds && protection === "encrypted" ? { lifetime: { seconds: lifetime.seconds } } : {};
+}
+
 /** A repaired message has the time of its repair, so it takes its placeholder's place, with the reactions. */
 function rowOf(arrival: Arrival, body: Body, me: string, stored?: Message): Message {
   const { conversation: chat, id, from, order, time, protection, replyTo, mentions } = arrival;
   const ownPlace = { order, time, position: positionOf(arrival, me), revision: stored?.revision ?? 0 };
   const place = stored && fillsPlaceholder(stored, arrival) ? stored : ownPlace;
   const row = { ...place, chat, id, from: from.user, device: from.device, protection, body, replyTo, mentions };
-  return arrival.source === "page" ? { ...row, fetched: true } : row;
+  return arrival.source === "page" ? { ...row, fetched: true } : { ...row, ...ownLifetime(arrival) };
 }
 
 /** A page may have brought later changes. Plaintext keeps them, but an encrypted message takes nothing from the server. */
@@ -202,7 +226,7 @@ function isSuspectTimer({ content, protection }: Arrival): boolean {
   return content.type === "timer" && isSuspect(protection);
 }
 
-/** Other devices may have obeyed this as a timer, so this one must not repeat the timer that it knows. */
+/** Other devices may have obeyed this as a timer, so this one must not give the vault the timer that it knows. */
 function mayBeMissedTimer(arrival: Arrival): boolean {
   return arrival.protection === "unreadable" || isSuspectTimer(arrival);
 }

@@ -24,11 +24,7 @@ export async function recordTrust(records: Records, event: TrustEvent): Promise<
   const chat = await records.chat(user);
   const id = trustNoticeId(event, records.serverTime());
   if (change === "unapprovedDevice" && (await records.get(user, id))) return;
-  if (change === "safetyNumberChanged") {
-    if (endsWithKeyChange(chat)) return;
-    // A user with a new key has lost the chat, and its timer with it.
-    if (user !== records.me) chat.timerState ??= "untold";
-  }
+  if (change === "safetyNumberChanged" && endsWithKeyChange(chat)) return;
 
   const notice = await putNotice(records, user, id, user, { type: "trust", change });
   chat.trustNotices = { ...chat.trustNotices, [change]: notice };

@@ -1,10 +1,10 @@
 // The reverse of `record`: turns stored messages into those that give another device the same history.
 import type { Message as Accepted } from "../../types.js";
 import { isContent, isPlaceholder, isSuspect, textOf } from "./kinds.js";
-import { byPosition, clockOf, senderOf, timeOf } from "./positions.js";
+import { byPosition, chatEnd, clockOf, senderOf, timeOf } from "./positions.js";
 import { sentChange } from "./reports.js";
 import type { Amendment, Chat, Message } from "./rows.js";
-import { adoptedId, isDroppedTimer } from "./timers.js";
+import { adoptedId, isDroppedTimer, lifetimeAt } from "./timers.js";
 
 interface Own {
   user: string;
@@ -24,13 +24,15 @@ export function replayTimers(chats: Chat[], messages: Message[]): Accepted[] {
   const listed = new Set(
     messages.filter(({ body }) => body.type === "timer").map(({ chat, position }) => chat + position),
   );
-  return chats.flatMap(({ id: conversation, timers }) => {
+  return chats.flatMap((chat) => {
+    const { id: conversation, timers } = chat;
     const last = timers.at(-1);
     if (!last?.seconds || listed.has(conversation + last.position)) return [];
     const clock = clockOf(last.position);
     const from = { user: senderOf(last.position) || conversation, device: 0 };
     const content = { type: "timer", seconds: last.seconds } as const;
-    return [{ conversation, id: adoptedId(clock), from, order: 0, time: timeOf(clock), clock, content }];
+    const lifetime = lifetimeAt(chat, chatEnd);
+    return [{ conversation, id: adoptedId(clock), from, order: 0, time: timeOf(clock), clock, content, lifetime }];
   });
 }
 
@@ -58,7 +60,8 @@ function replayOne(stored: Message, newId: () => string, own?: Own): Accepted[] 
     return [{ ...message, content: { type: "text", text: "" } }, amendment(from, order, { type: "delete" })];
   }
 
-  const replayed: Accepted[] = [{ ...message, protection, mentions: stored.mentions, content: body }];
+  const { mentions, lifetime } = stored;
+  const replayed: Accepted[] = [{ ...message, protection, mentions, ...(lifetime && { lifetime }), content: body }];
   if (editOrder !== undefined) replayed.push(amendment(from, editOrder, { type: "edit", text: textOf(body) }));
   for (const { user, order, emoji } of stored.reactions ?? []) {
     if (emoji) replayed.push(amendment(user, order, { type: "reaction", emoji }));

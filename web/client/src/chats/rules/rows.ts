@@ -1,6 +1,6 @@
 // What the model keeps: a row for each message, and one for each chat. storage/format.ts has their stored form.
 import { isGroup } from "../../ids.js";
-import type { Content, Group, Message as Accepted, Outgoing, Protection, VaultEvent } from "../../types.js";
+import type { Content, Group, Lifetime, Message as Accepted, Outgoing, Protection, VaultEvent } from "../../types.js";
 import type { ChatContent } from "../api.js";
 
 /** Changes the message that it replies to, and is not shown itself. */
@@ -34,6 +34,8 @@ export interface Message {
   replyTo?: string;
   mentions?: string[];
   expiresAt?: number;
+  /** The seconds that an encrypted message states for itself. On an adopted timer, it is the one that was adopted. */
+  lifetime?: Lifetime;
   /** It is only the server's copy, and gives way to one that comes another way. */
   fetched?: boolean;
   /** Counts the writes of this row, so that a view can skip unchanged ones. */
@@ -156,14 +158,14 @@ export interface SentChange {
 
 /** Disappearing messages; see timers.ts. */
 export interface Timers {
-  /** The changes of the timer, oldest first. */
-  timers: { seconds: number; position: string }[];
+  /** The changes of the timer, oldest first. An adopted one has `setAt` if it is known when a member set it. */
+  timers: { seconds: number; position: string; setAt?: string }[];
   /** The clock from which on the server has yet to name the timer. */
   timerOwed?: string;
   /** The server has named it once, or the device has seen the chat from its start. */
   timerKnown?: boolean;
-  /** Since the last timer, someone has come who lacks it (`untold`), or this device may have missed one (`unsure`). */
-  timerState?: "untold" | "unsure";
+  /** This device may have missed a change since the last timer. Any other stored value means nothing. */
+  timerState?: "unsure";
   /** The position at which the name's next owner came. Later timers wait until the user accepts that person. */
   ownerSince?: string;
 }

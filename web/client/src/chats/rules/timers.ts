@@ -1,10 +1,11 @@
-// Disappearing messages. For a timer from before the user joined, or before this device first saw the chat, the
-// server is asked once. Its answer never reaches back, so that it cannot end older messages.
+// Disappearing messages. Each message repeats the chat's timer as its lifetime, for devices that have missed the timer.
+// For a timer from before the user joined, or before this device first saw the chat, the server is also asked once.
+// Neither reaches back, so that nobody can end older messages.
 import { isGroup } from "../../ids.js";
-import type { GroupTimer } from "../../types.js";
+import type { GroupTimer, Lifetime } from "../../types.js";
 import { isNotice } from "./kinds.js";
 import { hasMark } from "./marks.js";
-import { byPosition, chatEnd, clockOf, shiftClock, timeOf } from "./positions.js";
+import { byPosition, chatEnd, clockOf, hasOrder, shiftClock, timeOf } from "./positions.js";
 import type { Chat, Marks, Message, Records, Timers } from "./rows.js";
 
 const maxTimers = 64;
@@ -18,8 +19,8 @@ export function adoptedId(clock: string): string {
   return `${adoptedPrefix}${clock.slice(0, 4)}-${clock.slice(4)}`;
 }
 
-export function addTimer(chat: Timers, seconds: number, position: string): void {
-  chat.timers = [...chat.timers, { seconds, position }].sort(byPosition).slice(-maxTimers);
+export function addTimer(chat: Timers, seconds: number, position: string, setAt?: string): void {
+  chat.timers = [...chat.timers, { seconds, position, ...(setAt && { setAt }) }].sort(byPosition).slice(-maxTimers);
   if (chat.timers.at(-1)?.position === position) chat.timerState = undefined;
 }
 
@@ -61,12 +62,33 @@ export function hasUnacceptedTimer(chat: Chat | undefined): boolean {
 
 /** The seconds after which a message at this position disappears, or 0. The default is for the user's next message. */
 export function timerAt(chat: (Timers & Marks) | undefined, position = ownPosition(chat)): number {
-  return chat?.timers.findLast((timer) => timer.position < position)?.seconds ?? 0;
+  return lifetimeAt(chat, position)?.seconds ?? 0;
 }
 
-/** When a message disappears under a timer. Notices stay, and an unsent message has no time of the server yet. */
-export function expiryOf({ state, body, time }: Message, seconds: number): number | undefined {
-  return seconds === 0 || state || isNotice(body) ? undefined : time + seconds * 1000;
+/** What a message at this position says of the timer. An adopted timer's own clock would make it look newer than it is. */
+export function lifetimeAt(chat: (Timers & Marks) | undefined, position = ownPosition(chat)): Lifetime | undefined {
+  const timer = chat?.timers.findLast((other) => other.position < position);
+  if (!timer) return undefined;
+  const clock = hasOrder(timer.position) ? clockOf(timer.position) : timer.setAt;
+  return { seconds: timer.seconds, ...(clock && { clock }) };
+}
+
+/** Whether the lifetime of a message at this position names a later change of the timer than the chat has. */
+export function hasMissedTimer(chat: Chat, position: string, { seconds, clock }: Lifetime): boolean {
+  if (!clock) return false;
+  // A wrong clock has dated the change after the message, so the change may be older than the known ones.
+  if (clock >= clockOf(position) && chat.timers.length > 0) return false;
+  const known = lifetimeAt(chat, position);
+  return seconds !== (known?.seconds ?? 0) && clock > (known?.clock ?? "");
+}
+
+/**
+ * When a message disappears: by a timer or by its own lifetime, whichever is shorter. Notices stay, and an unsent
+ * message has no time of the server yet.
+ */
+export function expiryOf({ state, body, time, lifetime }: Message, timer: number): number | undefined {
+  const limits = [timer, lifetime?.seconds ?? 0].filter((seconds) => seconds > 0);
+  return limits.length === 0 || state || isNotice(body) ? undefined : time + Math.min(...limits) * 1000;
 }
 
 /** Corrects messages that were stored before their timer. */
@@ -103,24 +125,24 @@ export function missingTimers(chat: Chat, from: string, timers: GroupTimer[]): G
   return [{ seconds: first.seconds, clock: shiftClock(from, -1) }, ...later];
 }
 
-/** Stores timers as notices from the group or the peer, and applies them to the messages that have arrived meanwhile. */
+/** Stores a timer as a notice from the group or the peer. It applies after the clock `from`. */
+export async function adoptTimer(records: Records, chat: Chat, lifetime: Lifetime, from: string): Promise<void> {
+  addTimer(chat, lifetime.seconds, from, lifetime.clock);
+  const place = { chat: chat.id, order: 0, time: timeOf(from), position: from };
+  const body = { type: "timer", seconds: lifetime.seconds } as const;
+  await records.put({ ...place, id: adoptedId(from), from: chat.id, body, lifetime, revision: 0 });
+}
+
+/** Adopts the server's timers, and applies them to the messages that have arrived meanwhile. */
 export async function adoptTimers(
   records: Records,
   chat: Chat,
   timers: GroupTimer[],
   arrived: Message[],
 ): Promise<void> {
-  for (const { seconds, clock } of timers) {
-    addTimer(chat, seconds, clock);
-    const place = { chat: chat.id, order: 0, time: timeOf(clock), position: clock };
-    await records.put({ ...place, id: adoptedId(clock), from: chat.id, body: { type: "timer", seconds }, revision: 0 });
-  }
+  // Without a clock, the user's messages do not pass the server's word on as a member's.
+  for (const { seconds, clock } of timers) await adoptTimer(records, chat, { seconds }, clock);
   await applyTimers(records, chat, arrived);
-}
-
-/** The seconds of a timer that someone lacks and cannot get from the server, or 0. */
-export function untoldTimer(chat: Chat | undefined): number {
-  return chat?.timerState === "untold" && !chat.group?.timers?.length ? timerAt(chat) : 0;
 }
 
 /** The server drops a change after its ttl, also from the history. So that follows the target's timer, not the chat's. */

@@ -1,32 +1,25 @@
 // Asks the server for what events do not say. Each step is owed until it has succeeded, so a failed run is repeated.
 import { isQuarantined, RookeryError } from "../../errors.js";
 import { isGroup } from "../../ids.js";
-import type { Group, StoredEvent } from "../../types.js";
+import type { StoredEvent } from "../../types.js";
 import { removeFromServer } from "../deleting.js";
 import type { Model } from "../model.js";
-import type { Chat } from "../rules/rows.js";
-import { untoldTimer } from "../rules/timers.js";
 import { coalesce } from "../tasks.js";
 import { adoptConversations } from "./conversations.js";
 import { backfillOnce, refreshGroup, storeGroups } from "./groups.js";
 import { checkOwner } from "./owners.js";
-import { checkTimer, fetchTimers, serverMayLackTimer } from "./timers.js";
+import { fetchTimers } from "./timers.js";
 
 const retryMs = 3000;
 const quarantineRetryMs = 30_000;
 
 export class Sync {
   readonly #model: Model;
-  readonly #offerTimer: (group: Group) => void;
   readonly #staleGroups = new Set<string>();
   #allGroupsStale = true;
-  /** The chats as they were at the start, until the server has been asked whether it has their timers. */
-  readonly #uncheckedTimers: Set<Chat>;
 
-  constructor(model: Model, offerTimer: (group: Group) => void) {
+  constructor(model: Model) {
     this.#model = model;
-    this.#offerTimer = offerTimer;
-    this.#uncheckedTimers = new Set([...model.chats.values()].filter(serverMayLackTimer));
     // No event reports that a group has become encrypted, which a client without encryption must show.
     model.client.on("state", () => (this.#allGroupsStale ||= !model.online && model.plaintext !== "checked"));
     model.client.on("state", () => void this.run());
@@ -85,12 +78,7 @@ export class Sync {
       if (chat.timerOwed) await fetchTimers(model, chat.id, chat.timerOwed).catch(this.#skipQuarantined);
       await removeFromServer(model, chat).catch(this.#skipQuarantined);
     }
-    for (const chat of this.#uncheckedTimers) {
-      await checkTimer(model, chat).then(() => this.#uncheckedTimers.delete(chat), this.#skipQuarantined);
-    }
-
     await model.refresh();
-    for (const chat of model.chats.values()) if (chat.group && untoldTimer(chat)) this.#offerTimer(chat.group);
   }
 
   /** Leaves a quarantined chat to a later run, so that this one goes on with the others. */

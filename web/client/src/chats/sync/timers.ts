@@ -1,9 +1,7 @@
 // Compares the disappearing timers with the server's. It refuses if the user has left, or it keeps no timers.
-import { isGroup } from "../../ids.js";
 import type { MessagePage } from "../../pages.js";
 import type { Model } from "../model.js";
-import type { Chat } from "../rules/rows.js";
-import { adoptTimers, missingTimers, timerAt } from "../rules/timers.js";
+import { adoptTimers, missingTimers } from "../rules/timers.js";
 import { ignoreFinal, patiently } from "../tasks.js";
 
 type Entries = MessagePage["events"];
@@ -41,19 +39,4 @@ export async function withoutReplacedTimers(model: Model, id: string, events: En
   const listed = answer?.timers.map(({ clock }) => clock) ?? [];
   const isReplaced = (clock = "") => clock > (listed[0] ?? clock) && !listed.includes(clock);
   return events.filter((_, i) => !isReplaced(clocks[i]));
-}
-
-/** A timer may have been set before the server kept any. It never has that of an encrypted direct chat. */
-export function serverMayLackTimer(chat: Chat): boolean {
-  if (timerAt(chat) === 0) return false;
-  return isGroup(chat.id) ? !chat.group?.timers?.length : !chat.encrypted;
-}
-
-/** Notes that the server lacks a chat's timer, unless another has been set meanwhile. */
-export async function checkTimer(model: Model, { id, timers }: Chat): Promise<void> {
-  const answer = await model.client.conversations.timers(id).catch(ignoreFinal);
-  if (answer?.timers.length !== 0) return;
-  await model.update(id, (chat) => {
-    if (chat.timers.at(-1)?.position === timers.at(-1)?.position) chat.timerState ??= "untold";
-  });
 }

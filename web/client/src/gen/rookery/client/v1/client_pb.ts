@@ -19,7 +19,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file rookery/client/v1/client.proto.
  */
 export const file_rookery_client_v1_client: GenFile = /*@__PURE__*/
-  fileDesc("Ch5yb29rZXJ5L2NsaWVudC92MS9jbGllbnQucHJvdG8SEXJvb2tlcnkuY2xpZW50LnYxIukDCgtDbGllbnRGcmFtZRILCgNyZWYYASABKA0SKQoFaGVsbG8YAiABKAsyGC5yb29rZXJ5LmNsaWVudC52MS5IZWxsb0gAEicKBHNlbmQYAyABKAsyFy5yb29rZXJ5LmNsaWVudC52MS5TZW5kSAASJQoDYWNrGAQgASgLMhYucm9va2VyeS5jbGllbnQudjEuQWNrSAASJwoEcmVhZBgFIAEoCzIXLnJvb2tlcnkuY2xpZW50LnYxLlJlYWRIABIrCgZ0eXBpbmcYBiABKAsyGS5yb29rZXJ5LmNsaWVudC52MS5UeXBpbmdIABIpCgV3YXRjaBgHIAEoCzIYLnJvb2tlcnkuY2xpZW50LnYxLldhdGNoSAASMAoJc2lnbmFsX3RvGAkgASgLMhsucm9va2VyeS5jbGllbnQudjEuU2lnbmFsVG9IABInCgRwaW5nGAogASgLMhcucm9va2VyeS5jbGllbnQudjEuUGluZ0gAEjEKCXN1YnNjcmliZRgLIAEoCzIcLnJvb2tlcnkuY2xpZW50LnYxLlN1YnNjcmliZUgAEjUKC3Vuc3Vic2NyaWJlGAwgASgLMh4ucm9va2VyeS5jbGllbnQudjEuVW5zdWJzY3JpYmVIAEIGCgRib2R5SgQICBAJIqUGCgtTZXJ2ZXJGcmFtZRILCgNyZWYYASABKA0SLQoHd2VsY29tZRgCIAEoCzIaLnJvb2tlcnkuY2xpZW50LnYxLldlbGNvbWVIABInCgRzZW50GAMgASgLMhcucm9va2VyeS5jbGllbnQudjEuU2VudEgAEi0KB2RlbGl2ZXIYBCABKAsyGi5yb29rZXJ5LmNsaWVudC52MS5EZWxpdmVySAASLQoHcmVjZWlwdBgFIAEoCzIaLnJvb2tlcnkuY2xpZW50LnYxLlJlY2VpcHRIABI0Cgtncm91cF9ldmVudBgGIAEoCzIdLnJvb2tlcnkuY2xpZW50LnYxLkdyb3VwRXZlbnRIABI2CgxkZXZpY2VfZXZlbnQYByABKAsyHi5yb29rZXJ5LmNsaWVudC52MS5EZXZpY2VFdmVudEgAEi8KCHByZXNlbmNlGAggASgLMhsucm9va2VyeS5jbGllbnQudjEuUHJlc2VuY2VIABIxCgZ0eXBpbmcYCSABKAsyHy5yb29rZXJ5LmNsaWVudC52MS5UeXBpbmdOb3RpY2VIABIrCgZzaWduYWwYCiABKAsyGS5yb29rZXJ5LmNsaWVudC52MS5TaWduYWxIABItCgdkcmFpbmVkGAsgASgLMhoucm9va2VyeS5jbGllbnQudjEuRHJhaW5lZEgAEicKBHBvbmcYDCABKAsyFy5yb29rZXJ5LmNsaWVudC52MS5Qb25nSAASKQoFZXJyb3IYDSABKAsyGC5yb29rZXJ5LmNsaWVudC52MS5FcnJvckgAEiwKB2dvX2F3YXkYDiABKAsyGS5yb29rZXJ5LmNsaWVudC52MS5Hb0F3YXlIABInCgRwb3N0GBAgASgLMhcucm9va2VyeS5jbGllbnQudjEuUG9zdEgAEjMKCnN1YnNjcmliZWQYESABKAsyHS5yb29rZXJ5LmNsaWVudC52MS5TdWJzY3JpYmVkSAASNwoMdW5zdWJzY3JpYmVkGBIgASgLMh8ucm9va2VyeS5jbGllbnQudjEuVW5zdWJzY3JpYmVkSABCBgoEYm9keUoECA8QECI3CgxDb252ZXJzYXRpb24SDgoEdXNlchgBIAEoCUgAEg8KBWdyb3VwGAIgASgJSABCBgoEcGVlciImCgZEZXZpY2USDAoEdXNlchgBIAEoCRIOCgZkZXZpY2UYAiABKA0iYwoFSGVsbG8SDQoFdG9rZW4YASABKAkSDgoGY2xpZW50GAIgASgJEiwKCWhlYXJ0YmVhdBgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhINCgVhY2tlZBgEIAEoBCLJAwoEU2VuZBIKCgJpZBgBIAEoCRIrCgJ0bxgCIAEoCzIfLnJvb2tlcnkuY2xpZW50LnYxLkNvbnZlcnNhdGlvbhIlCgRraW5kGAMgASgOMhcucm9va2VyeS5jbGllbnQudjEuS2luZBIPCgdwYXlsb2FkGAQgASgMEjIKCHBheWxvYWRzGAUgAygLMiAucm9va2VyeS5jbGllbnQudjEuRGV2aWNlUGF5bG9hZBIQCghyZXBseV90bxgGIAEoCRImCgN0dGwYByABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SKgoEcHVzaBgIIAEoDjIcLnJvb2tlcnkuY2xpZW50LnYxLlNlbmQuUHVzaBINCgVlcG9jaBgJIAEoBBISCgV0aW1lchgKIAEoDUgAiAEBEg0KBW1lZGlhGAsgAygJEhAKCG1lbnRpb25zGAwgAygJEhIKCmtlZXBfb3JkZXIYDSABKAgSFAoMa25vd25fZGV2aWNlGA4gASgNIj4KBFB1c2gSFAoQUFVTSF9VTlNQRUNJRklFRBAAEggKBE5PTkUQARIKCgZOT1JNQUwQAhIKCgZVUkdFTlQQA0IICgZfdGltZXIiPgoNRGV2aWNlUGF5bG9hZBIMCgR1c2VyGAEgASgJEg4KBmRldmljZRgCIAEoDRIPCgdwYXlsb2FkGAMgASgMIhIKA0FjaxILCgNzZXEYASABKAQiTAoEUmVhZBI1Cgxjb252ZXJzYXRpb24YASABKAsyHy5yb29rZXJ5LmNsaWVudC52MS5Db252ZXJzYXRpb24SDQoFb3JkZXIYAiABKAQifAoGVHlwaW5nEjUKDGNvbnZlcnNhdGlvbhgBIAEoCzIfLnJvb2tlcnkuY2xpZW50LnYxLkNvbnZlcnNhdGlvbhIKCgJvbhgCIAEoCBIKCgJpZBgDIAEoCRINCgVkcmFmdBgEIAEoCRIUCgxrbm93bl9kZXZpY2UYBSABKA0iFgoFV2F0Y2gSDQoFdXNlcnMYASADKAkiVAoIU2lnbmFsVG8SKwoCdG8YASABKAsyHy5yb29rZXJ5LmNsaWVudC52MS5Db252ZXJzYXRpb24SDQoFYnl0ZXMYAiABKAwSDAoEd2FrZRgDIAEoCCIGCgRQaW5nIrECCgdXZWxjb21lEgwKBHVzZXIYASABKAkSDgoGZGV2aWNlGAIgASgNEg8KB3Nlc3Npb24YAyABKAkSLAoJaGVhcnRiZWF0GAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEikKBmxpbWl0cxgFIAEoCzIZLnJvb2tlcnkuY2xpZW50LnYxLkxpbWl0cxIMCgR0aW1lGAYgASgEEgwKBG5vZGUYByABKAkSDwoHaGlzdG9yeRgIIAEoCBIOCgZjYW5ub3QYCSADKAkSEwoLa2VlcHNfb3JkZXIYCiABKAgSLwoMdGltZV90b19saXZlGAsgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhsKE2NoZWNrc19rbm93bl9kZXZpY2UYDCABKAgiKQoEUmF0ZRISCgpwZXJfc2Vjb25kGAEgASgBEg0KBWJ1cnN0GAIgASgNIucCCgZMaW1pdHMSDwoHcGF5bG9hZBgBIAEoDRIXCg9kZXZpY2VfcGF5bG9hZHMYAiABKA0SDwoHbWVzc2FnZRgDIAEoDRIiChppbl9mbGlnaHRfcGVyX2NvbnZlcnNhdGlvbhgEIAEoDRIRCglpbl9mbGlnaHQYBSABKA0SDwoHd2F0Y2hlZBgGIAEoDRIOCgZzaWduYWwYByABKA0SJgoFc2VuZHMYCCABKAsyFy5yb29rZXJ5LmNsaWVudC52MS5SYXRlEicKBnR5cGluZxgJIAEoCzIXLnJvb2tlcnkuY2xpZW50LnYxLlJhdGUSJgoFd2F0Y2gYCiABKAsyFy5yb29rZXJ5LmNsaWVudC52MS5SYXRlEigKB3NpZ25hbHMYCyABKAsyFy5yb29rZXJ5LmNsaWVudC52MS5SYXRlEicKBmZyYW1lcxgMIAEoCzIXLnJvb2tlcnkuY2xpZW50LnYxLlJhdGUimwEKBFNlbnQSCgoCaWQYASABKAkSNQoMY29udmVyc2F0aW9uGAIgASgLMh8ucm9va2VyeS5jbGllbnQudjEuQ29udmVyc2F0aW9uEg0KBW9yZGVyGAMgASgEEgwKBHRpbWUYBCABKAQSEQoJZHVwbGljYXRlGAUgASgIEhQKB3BheWxvYWQYBiABKAxIAIgBAUIKCghfcGF5bG9hZCK2AgoHRGVsaXZlchILCgNzZXEYASABKAQSCgoCaWQYAiABKAkSJwoEZnJvbRgDIAEoCzIZLnJvb2tlcnkuY2xpZW50LnYxLkRldmljZRI1Cgxjb252ZXJzYXRpb24YBCABKAsyHy5yb29rZXJ5LmNsaWVudC52MS5Db252ZXJzYXRpb24SDQoFb3JkZXIYBSABKAQSDAoEdGltZRgGIAEoBBIlCgRraW5kGAcgASgOMhcucm9va2VyeS5jbGllbnQudjEuS2luZBIQCghyZXBseV90bxgIIAEoCRIPCgdwYXlsb2FkGAkgASgMEhAKCG1lbnRpb25zGAogAygJEhIKCnJlbW92ZWRfYnkYCyABKAkSDwoHZXhwaXJlcxgMIAEoBBIUCgxmaXJzdF9kZXZpY2UYDSABKA0iJAoFUmFuZ2USDQoFZmlyc3QYASABKAQSDAoEbGFzdBgCIAEoBCK1AQoHUmVjZWlwdBILCgNzZXEYASABKAQSNQoMY29udmVyc2F0aW9uGAIgASgLMh8ucm9va2VyeS5jbGllbnQudjEuQ29udmVyc2F0aW9uEgoKAmJ5GAMgASgJEhcKD2RlbGl2ZXJlZF91cF90bxgEIAEoBBISCgpyZWFkX3VwX3RvGAUgASgEEi0KC3VuZGVsaXZlcmVkGAYgAygLMhgucm9va2VyeS5jbGllbnQudjEuUmFuZ2UilAkKCkdyb3VwRXZlbnQSCwoDc2VxGAEgASgEEg0KBWdyb3VwGAIgASgJEg0KBW9yZGVyGAMgASgEEgwKBHRpbWUYBCABKAQSCgoCYnkYBSABKAkSOAoHY3JlYXRlZBgGIAEoCzIlLnJvb2tlcnkuY2xpZW50LnYxLkdyb3VwRXZlbnQuQ3JlYXRlZEgAEjQKBWFkZGVkGAcgASgLMiMucm9va2VyeS5jbGllbnQudjEuR3JvdXBFdmVudC5BZGRlZEgAEjgKB3JlbW92ZWQYCCABKAsyJS5yb29rZXJ5LmNsaWVudC52MS5Hcm91cEV2ZW50LlJlbW92ZWRIABJBCgxyb2xlX2NoYW5nZWQYCSABKAsyKS5yb29rZXJ5LmNsaWVudC52MS5Hcm91cEV2ZW50LlJvbGVDaGFuZ2VkSAASOAoHdXBkYXRlZBgKIAEoCzIlLnJvb2tlcnkuY2xpZW50LnYxLkdyb3VwRXZlbnQuVXBkYXRlZEgAEjgKB2RlbGV0ZWQYCyABKAsyJS5yb29rZXJ5LmNsaWVudC52MS5Hcm91cEV2ZW50LkRlbGV0ZWRIABIPCgdjaGFubmVsGAwgASgIEg4KBmNsb3NlZBgNIAEoCBrvAQoHQ3JlYXRlZBIMCgRuYW1lGAEgASgJEhMKC2Rlc2NyaXB0aW9uGAIgASgJEgwKBGljb24YAyABKAkSLAoMd2hvX21heV9zZW5kGAQgASgOMhYucm9va2VyeS5jbGllbnQudjEuV2hvEisKC3dob19tYXlfYWRkGAUgASgOMhYucm9va2VyeS5jbGllbnQudjEuV2hvEi8KB21lbWJlcnMYBiADKAsyHi5yb29rZXJ5LmNsaWVudC52MS5Hcm91cE1lbWJlchIRCglkYXRhX2pzb24YDyABKAkSFAoMcGFzdF92aXNpYmxlGBAgASgIGpwBCgVBZGRlZBINCgV1c2VycxgBIAMoCRI9CgVyb2xlcxgCIAMoCzIuLnJvb2tlcnkuY2xpZW50LnYxLkdyb3VwRXZlbnQuQWRkZWQuUm9sZXNFbnRyeRpFCgpSb2xlc0VudHJ5EgsKA2tleRgBIAEoCRImCgV2YWx1ZRgCIAEoDjIXLnJvb2tlcnkuY2xpZW50LnYxLlJvbGU6AjgBGhgKB1JlbW92ZWQSDQoFdXNlcnMYASADKAkaPgoLUm9sZUNoYW5nZWQSLwoHbWVtYmVycxgBIAMoCzIeLnJvb2tlcnkuY2xpZW50LnYxLkdyb3VwTWVtYmVyGr4BCgdVcGRhdGVkEgwKBG5hbWUYASABKAkSEwoLZGVzY3JpcHRpb24YAiABKAkSDAoEaWNvbhgDIAEoCRIsCgx3aG9fbWF5X3NlbmQYBCABKA4yFi5yb29rZXJ5LmNsaWVudC52MS5XaG8SKwoLd2hvX21heV9hZGQYBSABKA4yFi5yb29rZXJ5LmNsaWVudC52MS5XaG8SEQoJZGF0YV9qc29uGA8gASgJEhQKDHBhc3RfdmlzaWJsZRgQIAEoCBoJCgdEZWxldGVkQggKBmNoYW5nZSJCCgtHcm91cE1lbWJlchIMCgR1c2VyGAEgASgJEiUKBHJvbGUYAiABKA4yFy5yb29rZXJ5LmNsaWVudC52MS5Sb2xlIo4BCgtEZXZpY2VFdmVudBILCgNzZXEYASABKAQSLQoGbGlua2VkGAIgAygLMh0ucm9va2VyeS5jbGllbnQudjEuRGV2aWNlSW5mbxIQCgh1bmxpbmtlZBgDIAMoDRITCgtwcmVrZXlzX2xvdxgEIAMoDRIcChRjZXJ0aWZpY2F0ZV9yZXBsYWNlZBgFIAMoDSJZCgpEZXZpY2VJbmZvEg4KBmRldmljZRgBIAEoDRIMCgRuYW1lGAIgASgJEi0KCWxpbmtlZF9hdBgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiVwoIUHJlc2VuY2USDAoEdXNlchgBIAEoCRIOCgZvbmxpbmUYAiABKAgSLQoJbGFzdF9zZWVuGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCKVAQoMVHlwaW5nTm90aWNlEicKBGZyb20YASABKAsyGS5yb29rZXJ5LmNsaWVudC52MS5EZXZpY2USNQoMY29udmVyc2F0aW9uGAIgASgLMh8ucm9va2VyeS5jbGllbnQudjEuQ29udmVyc2F0aW9uEgoKAm9uGAMgASgIEgoKAmlkGAQgASgJEg0KBWRyYWZ0GAUgASgJIkAKBlNpZ25hbBInCgRmcm9tGAEgASgLMhkucm9va2VyeS5jbGllbnQudjEuRGV2aWNlEg0KBWJ5dGVzGAIgASgMIicKB0RyYWluZWQSCwoDc2VxGAEgASgEEg8KB3NraXBwZWQYAiABKAQiBgoEUG9uZyLWAQoFRXJyb3ISCgoCaWQYASABKAkSDAoEY29kZRgCIAEoCRIOCgZyZWFzb24YAyABKAkSDwoHbWVzc2FnZRgEIAEoCRIWCglyZXRyeWFibGUYBSABKAhIAIgBARIWCg5yZXRyeV9hZnRlcl9tcxgGIAEoDRIqCgdtaXNzaW5nGAcgAygLMhkucm9va2VyeS5jbGllbnQudjEuRGV2aWNlEigKBWV4dHJhGAggAygLMhkucm9va2VyeS5jbGllbnQudjEuRGV2aWNlQgwKCl9yZXRyeWFibGUiSAoGR29Bd2F5Eg4KBnJlYXNvbhgBIAEoCRIaChJyZWNvbm5lY3RfYWZ0ZXJfbXMYAiABKA0SEgoKYWx0ZXJuYXRlcxgDIAMoCSIpCglTdWJzY3JpYmUSDQoFZ3JvdXAYASABKAkSDQoFYWZ0ZXIYAiABKAQiHAoLVW5zdWJzY3JpYmUSDQoFZ3JvdXAYASABKAkiOAoKU3Vic2NyaWJlZBINCgVncm91cBgBIAEoCRINCgVhZnRlchgCIAEoBBIMCgRsYXN0GAMgASgEIi0KDFVuc3Vic2NyaWJlZBINCgVncm91cBgBIAEoCRIOCgZyZWFzb24YAiABKAki1wEKBFBvc3QSDQoFZ3JvdXAYASABKAkSDQoFb3JkZXIYAiABKAQSCgoCaWQYAyABKAkSJwoEZnJvbRgEIAEoCzIZLnJvb2tlcnkuY2xpZW50LnYxLkRldmljZRIMCgR0aW1lGAUgASgEEiUKBGtpbmQYBiABKA4yFy5yb29rZXJ5LmNsaWVudC52MS5LaW5kEhAKCHJlcGx5X3RvGAcgASgJEg8KB3BheWxvYWQYCCABKAwSEAoIbWVudGlvbnMYCSADKAkSEgoKcmVtb3ZlZF9ieRgKIAEoCSqkAQoES2luZBIUChBLSU5EX1VOU1BFQ0lGSUVEEAASCAoEVEVYVBABEgkKBUlNQUdFEAISCQoFVklERU8QAxIJCgVBVURJTxAEEgwKCERPQ1VNRU5UEAUSDAoITE9DQVRJT04QBhILCgdDT05UQUNUEAcSCgoGU1RBVFVTEAgSDQoJRU5DUllQVEVEEAkSCwoHQ09OVFJPTBAKEgoKBkNVU1RPTRALKj4KBFJvbGUSFAoQUk9MRV9VTlNQRUNJRklFRBAAEgkKBU9XTkVSEAESCQoFQURNSU4QAhIKCgZNRU1CRVIQAyo0CgNXaG8SEwoPV0hPX1VOU1BFQ0lGSUVEEAASDAoIRVZFUllPTkUQARIKCgZBRE1JTlMQAkJAWj5naXRodWIuY29tL3Jvb2tlcnktaW0vcm9va2VyeS9wcm90by9yb29rZXJ5L2NsaWVudC92MTtjbGllbnRwYmIGcHJvdG8z", [file_google_protobuf_duration, file_google_protobuf_timestamp]);
+  fileDesc("Ch5yb29rZXJ5L2NsaWVudC92MS9jbGllbnQucHJvdG8SEXJvb2tlcnkuY2xpZW50LnYxIukDCgtDbGllbnRGcmFtZRILCgNyZWYYASABKA0SKQoFaGVsbG8YAiABKAsyGC5yb29rZXJ5LmNsaWVudC52MS5IZWxsb0gAEicKBHNlbmQYAyABKAsyFy5yb29rZXJ5LmNsaWVudC52MS5TZW5kSAASJQoDYWNrGAQgASgLMhYucm9va2VyeS5jbGllbnQudjEuQWNrSAASJwoEcmVhZBgFIAEoCzIXLnJvb2tlcnkuY2xpZW50LnYxLlJlYWRIABIrCgZ0eXBpbmcYBiABKAsyGS5yb29rZXJ5LmNsaWVudC52MS5UeXBpbmdIABIpCgV3YXRjaBgHIAEoCzIYLnJvb2tlcnkuY2xpZW50LnYxLldhdGNoSAASMAoJc2lnbmFsX3RvGAkgASgLMhsucm9va2VyeS5jbGllbnQudjEuU2lnbmFsVG9IABInCgRwaW5nGAogASgLMhcucm9va2VyeS5jbGllbnQudjEuUGluZ0gAEjEKCXN1YnNjcmliZRgLIAEoCzIcLnJvb2tlcnkuY2xpZW50LnYxLlN1YnNjcmliZUgAEjUKC3Vuc3Vic2NyaWJlGAwgASgLMh4ucm9va2VyeS5jbGllbnQudjEuVW5zdWJzY3JpYmVIAEIGCgRib2R5SgQICBAJIqUGCgtTZXJ2ZXJGcmFtZRILCgNyZWYYASABKA0SLQoHd2VsY29tZRgCIAEoCzIaLnJvb2tlcnkuY2xpZW50LnYxLldlbGNvbWVIABInCgRzZW50GAMgASgLMhcucm9va2VyeS5jbGllbnQudjEuU2VudEgAEi0KB2RlbGl2ZXIYBCABKAsyGi5yb29rZXJ5LmNsaWVudC52MS5EZWxpdmVySAASLQoHcmVjZWlwdBgFIAEoCzIaLnJvb2tlcnkuY2xpZW50LnYxLlJlY2VpcHRIABI0Cgtncm91cF9ldmVudBgGIAEoCzIdLnJvb2tlcnkuY2xpZW50LnYxLkdyb3VwRXZlbnRIABI2CgxkZXZpY2VfZXZlbnQYByABKAsyHi5yb29rZXJ5LmNsaWVudC52MS5EZXZpY2VFdmVudEgAEi8KCHByZXNlbmNlGAggASgLMhsucm9va2VyeS5jbGllbnQudjEuUHJlc2VuY2VIABIxCgZ0eXBpbmcYCSABKAsyHy5yb29rZXJ5LmNsaWVudC52MS5UeXBpbmdOb3RpY2VIABIrCgZzaWduYWwYCiABKAsyGS5yb29rZXJ5LmNsaWVudC52MS5TaWduYWxIABItCgdkcmFpbmVkGAsgASgLMhoucm9va2VyeS5jbGllbnQudjEuRHJhaW5lZEgAEicKBHBvbmcYDCABKAsyFy5yb29rZXJ5LmNsaWVudC52MS5Qb25nSAASKQoFZXJyb3IYDSABKAsyGC5yb29rZXJ5LmNsaWVudC52MS5FcnJvckgAEiwKB2dvX2F3YXkYDiABKAsyGS5yb29rZXJ5LmNsaWVudC52MS5Hb0F3YXlIABInCgRwb3N0GBAgASgLMhcucm9va2VyeS5jbGllbnQudjEuUG9zdEgAEjMKCnN1YnNjcmliZWQYESABKAsyHS5yb29rZXJ5LmNsaWVudC52MS5TdWJzY3JpYmVkSAASNwoMdW5zdWJzY3JpYmVkGBIgASgLMh8ucm9va2VyeS5jbGllbnQudjEuVW5zdWJzY3JpYmVkSABCBgoEYm9keUoECA8QECI3CgxDb252ZXJzYXRpb24SDgoEdXNlchgBIAEoCUgAEg8KBWdyb3VwGAIgASgJSABCBgoEcGVlciImCgZEZXZpY2USDAoEdXNlchgBIAEoCRIOCgZkZXZpY2UYAiABKA0iYwoFSGVsbG8SDQoFdG9rZW4YASABKAkSDgoGY2xpZW50GAIgASgJEiwKCWhlYXJ0YmVhdBgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhINCgVhY2tlZBgEIAEoBCLJAwoEU2VuZBIKCgJpZBgBIAEoCRIrCgJ0bxgCIAEoCzIfLnJvb2tlcnkuY2xpZW50LnYxLkNvbnZlcnNhdGlvbhIlCgRraW5kGAMgASgOMhcucm9va2VyeS5jbGllbnQudjEuS2luZBIPCgdwYXlsb2FkGAQgASgMEjIKCHBheWxvYWRzGAUgAygLMiAucm9va2VyeS5jbGllbnQudjEuRGV2aWNlUGF5bG9hZBIQCghyZXBseV90bxgGIAEoCRImCgN0dGwYByABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SKgoEcHVzaBgIIAEoDjIcLnJvb2tlcnkuY2xpZW50LnYxLlNlbmQuUHVzaBINCgVlcG9jaBgJIAEoBBISCgV0aW1lchgKIAEoDUgAiAEBEg0KBW1lZGlhGAsgAygJEhAKCG1lbnRpb25zGAwgAygJEhIKCmtlZXBfb3JkZXIYDSABKAgSFAoMa25vd25fZGV2aWNlGA4gASgNIj4KBFB1c2gSFAoQUFVTSF9VTlNQRUNJRklFRBAAEggKBE5PTkUQARIKCgZOT1JNQUwQAhIKCgZVUkdFTlQQA0IICgZfdGltZXIiPgoNRGV2aWNlUGF5bG9hZBIMCgR1c2VyGAEgASgJEg4KBmRldmljZRgCIAEoDRIPCgdwYXlsb2FkGAMgASgMIhIKA0FjaxILCgNzZXEYASABKAQiTAoEUmVhZBI1Cgxjb252ZXJzYXRpb24YASABKAsyHy5yb29rZXJ5LmNsaWVudC52MS5Db252ZXJzYXRpb24SDQoFb3JkZXIYAiABKAQifAoGVHlwaW5nEjUKDGNvbnZlcnNhdGlvbhgBIAEoCzIfLnJvb2tlcnkuY2xpZW50LnYxLkNvbnZlcnNhdGlvbhIKCgJvbhgCIAEoCBIKCgJpZBgDIAEoCRINCgVkcmFmdBgEIAEoCRIUCgxrbm93bl9kZXZpY2UYBSABKA0iFgoFV2F0Y2gSDQoFdXNlcnMYASADKAkiVAoIU2lnbmFsVG8SKwoCdG8YASABKAsyHy5yb29rZXJ5LmNsaWVudC52MS5Db252ZXJzYXRpb24SDQoFYnl0ZXMYAiABKAwSDAoEd2FrZRgDIAEoCCIGCgRQaW5nIrECCgdXZWxjb21lEgwKBHVzZXIYASABKAkSDgoGZGV2aWNlGAIgASgNEg8KB3Nlc3Npb24YAyABKAkSLAoJaGVhcnRiZWF0GAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEikKBmxpbWl0cxgFIAEoCzIZLnJvb2tlcnkuY2xpZW50LnYxLkxpbWl0cxIMCgR0aW1lGAYgASgEEgwKBG5vZGUYByABKAkSDwoHaGlzdG9yeRgIIAEoCBIOCgZjYW5ub3QYCSADKAkSEwoLa2VlcHNfb3JkZXIYCiABKAgSLwoMdGltZV90b19saXZlGAsgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhsKE2NoZWNrc19rbm93bl9kZXZpY2UYDCABKAgiKQoEUmF0ZRISCgpwZXJfc2Vjb25kGAEgASgBEg0KBWJ1cnN0GAIgASgNIucCCgZMaW1pdHMSDwoHcGF5bG9hZBgBIAEoDRIXCg9kZXZpY2VfcGF5bG9hZHMYAiABKA0SDwoHbWVzc2FnZRgDIAEoDRIiChppbl9mbGlnaHRfcGVyX2NvbnZlcnNhdGlvbhgEIAEoDRIRCglpbl9mbGlnaHQYBSABKA0SDwoHd2F0Y2hlZBgGIAEoDRIOCgZzaWduYWwYByABKA0SJgoFc2VuZHMYCCABKAsyFy5yb29rZXJ5LmNsaWVudC52MS5SYXRlEicKBnR5cGluZxgJIAEoCzIXLnJvb2tlcnkuY2xpZW50LnYxLlJhdGUSJgoFd2F0Y2gYCiABKAsyFy5yb29rZXJ5LmNsaWVudC52MS5SYXRlEigKB3NpZ25hbHMYCyABKAsyFy5yb29rZXJ5LmNsaWVudC52MS5SYXRlEicKBmZyYW1lcxgMIAEoCzIXLnJvb2tlcnkuY2xpZW50LnYxLlJhdGUimwEKBFNlbnQSCgoCaWQYASABKAkSNQoMY29udmVyc2F0aW9uGAIgASgLMh8ucm9va2VyeS5jbGllbnQudjEuQ29udmVyc2F0aW9uEg0KBW9yZGVyGAMgASgEEgwKBHRpbWUYBCABKAQSEQoJZHVwbGljYXRlGAUgASgIEhQKB3BheWxvYWQYBiABKAxIAIgBAUIKCghfcGF5bG9hZCLlAgoHRGVsaXZlchILCgNzZXEYASABKAQSCgoCaWQYAiABKAkSJwoEZnJvbRgDIAEoCzIZLnJvb2tlcnkuY2xpZW50LnYxLkRldmljZRI1Cgxjb252ZXJzYXRpb24YBCABKAsyHy5yb29rZXJ5LmNsaWVudC52MS5Db252ZXJzYXRpb24SDQoFb3JkZXIYBSABKAQSDAoEdGltZRgGIAEoBBIlCgRraW5kGAcgASgOMhcucm9va2VyeS5jbGllbnQudjEuS2luZBIQCghyZXBseV90bxgIIAEoCRIPCgdwYXlsb2FkGAkgASgMEhAKCG1lbnRpb25zGAogAygJEhIKCnJlbW92ZWRfYnkYCyABKAkSDwoHZXhwaXJlcxgMIAEoBBIUCgxmaXJzdF9kZXZpY2UYDSABKA0SLQoIbGlmZXRpbWUYDiABKAsyGy5yb29rZXJ5LmNsaWVudC52MS5MaWZldGltZSIpCghMaWZldGltZRIPCgdzZWNvbmRzGAEgASgNEgwKBHRpbWUYAiABKAQiJAoFUmFuZ2USDQoFZmlyc3QYASABKAQSDAoEbGFzdBgCIAEoBCK1AQoHUmVjZWlwdBILCgNzZXEYASABKAQSNQoMY29udmVyc2F0aW9uGAIgASgLMh8ucm9va2VyeS5jbGllbnQudjEuQ29udmVyc2F0aW9uEgoKAmJ5GAMgASgJEhcKD2RlbGl2ZXJlZF91cF90bxgEIAEoBBISCgpyZWFkX3VwX3RvGAUgASgEEi0KC3VuZGVsaXZlcmVkGAYgAygLMhgucm9va2VyeS5jbGllbnQudjEuUmFuZ2UilAkKCkdyb3VwRXZlbnQSCwoDc2VxGAEgASgEEg0KBWdyb3VwGAIgASgJEg0KBW9yZGVyGAMgASgEEgwKBHRpbWUYBCABKAQSCgoCYnkYBSABKAkSOAoHY3JlYXRlZBgGIAEoCzIlLnJvb2tlcnkuY2xpZW50LnYxLkdyb3VwRXZlbnQuQ3JlYXRlZEgAEjQKBWFkZGVkGAcgASgLMiMucm9va2VyeS5jbGllbnQudjEuR3JvdXBFdmVudC5BZGRlZEgAEjgKB3JlbW92ZWQYCCABKAsyJS5yb29rZXJ5LmNsaWVudC52MS5Hcm91cEV2ZW50LlJlbW92ZWRIABJBCgxyb2xlX2NoYW5nZWQYCSABKAsyKS5yb29rZXJ5LmNsaWVudC52MS5Hcm91cEV2ZW50LlJvbGVDaGFuZ2VkSAASOAoHdXBkYXRlZBgKIAEoCzIlLnJvb2tlcnkuY2xpZW50LnYxLkdyb3VwRXZlbnQuVXBkYXRlZEgAEjgKB2RlbGV0ZWQYCyABKAsyJS5yb29rZXJ5LmNsaWVudC52MS5Hcm91cEV2ZW50LkRlbGV0ZWRIABIPCgdjaGFubmVsGAwgASgIEg4KBmNsb3NlZBgNIAEoCBrvAQoHQ3JlYXRlZBIMCgRuYW1lGAEgASgJEhMKC2Rlc2NyaXB0aW9uGAIgASgJEgwKBGljb24YAyABKAkSLAoMd2hvX21heV9zZW5kGAQgASgOMhYucm9va2VyeS5jbGllbnQudjEuV2hvEisKC3dob19tYXlfYWRkGAUgASgOMhYucm9va2VyeS5jbGllbnQudjEuV2hvEi8KB21lbWJlcnMYBiADKAsyHi5yb29rZXJ5LmNsaWVudC52MS5Hcm91cE1lbWJlchIRCglkYXRhX2pzb24YDyABKAkSFAoMcGFzdF92aXNpYmxlGBAgASgIGpwBCgVBZGRlZBINCgV1c2VycxgBIAMoCRI9CgVyb2xlcxgCIAMoCzIuLnJvb2tlcnkuY2xpZW50LnYxLkdyb3VwRXZlbnQuQWRkZWQuUm9sZXNFbnRyeRpFCgpSb2xlc0VudHJ5EgsKA2tleRgBIAEoCRImCgV2YWx1ZRgCIAEoDjIXLnJvb2tlcnkuY2xpZW50LnYxLlJvbGU6AjgBGhgKB1JlbW92ZWQSDQoFdXNlcnMYASADKAkaPgoLUm9sZUNoYW5nZWQSLwoHbWVtYmVycxgBIAMoCzIeLnJvb2tlcnkuY2xpZW50LnYxLkdyb3VwTWVtYmVyGr4BCgdVcGRhdGVkEgwKBG5hbWUYASABKAkSEwoLZGVzY3JpcHRpb24YAiABKAkSDAoEaWNvbhgDIAEoCRIsCgx3aG9fbWF5X3NlbmQYBCABKA4yFi5yb29rZXJ5LmNsaWVudC52MS5XaG8SKwoLd2hvX21heV9hZGQYBSABKA4yFi5yb29rZXJ5LmNsaWVudC52MS5XaG8SEQoJZGF0YV9qc29uGA8gASgJEhQKDHBhc3RfdmlzaWJsZRgQIAEoCBoJCgdEZWxldGVkQggKBmNoYW5nZSJCCgtHcm91cE1lbWJlchIMCgR1c2VyGAEgASgJEiUKBHJvbGUYAiABKA4yFy5yb29rZXJ5LmNsaWVudC52MS5Sb2xlIo4BCgtEZXZpY2VFdmVudBILCgNzZXEYASABKAQSLQoGbGlua2VkGAIgAygLMh0ucm9va2VyeS5jbGllbnQudjEuRGV2aWNlSW5mbxIQCgh1bmxpbmtlZBgDIAMoDRITCgtwcmVrZXlzX2xvdxgEIAMoDRIcChRjZXJ0aWZpY2F0ZV9yZXBsYWNlZBgFIAMoDSJZCgpEZXZpY2VJbmZvEg4KBmRldmljZRgBIAEoDRIMCgRuYW1lGAIgASgJEi0KCWxpbmtlZF9hdBgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiVwoIUHJlc2VuY2USDAoEdXNlchgBIAEoCRIOCgZvbmxpbmUYAiABKAgSLQoJbGFzdF9zZWVuGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCKVAQoMVHlwaW5nTm90aWNlEicKBGZyb20YASABKAsyGS5yb29rZXJ5LmNsaWVudC52MS5EZXZpY2USNQoMY29udmVyc2F0aW9uGAIgASgLMh8ucm9va2VyeS5jbGllbnQudjEuQ29udmVyc2F0aW9uEgoKAm9uGAMgASgIEgoKAmlkGAQgASgJEg0KBWRyYWZ0GAUgASgJIkAKBlNpZ25hbBInCgRmcm9tGAEgASgLMhkucm9va2VyeS5jbGllbnQudjEuRGV2aWNlEg0KBWJ5dGVzGAIgASgMIicKB0RyYWluZWQSCwoDc2VxGAEgASgEEg8KB3NraXBwZWQYAiABKAQiBgoEUG9uZyLWAQoFRXJyb3ISCgoCaWQYASABKAkSDAoEY29kZRgCIAEoCRIOCgZyZWFzb24YAyABKAkSDwoHbWVzc2FnZRgEIAEoCRIWCglyZXRyeWFibGUYBSABKAhIAIgBARIWCg5yZXRyeV9hZnRlcl9tcxgGIAEoDRIqCgdtaXNzaW5nGAcgAygLMhkucm9va2VyeS5jbGllbnQudjEuRGV2aWNlEigKBWV4dHJhGAggAygLMhkucm9va2VyeS5jbGllbnQudjEuRGV2aWNlQgwKCl9yZXRyeWFibGUiSAoGR29Bd2F5Eg4KBnJlYXNvbhgBIAEoCRIaChJyZWNvbm5lY3RfYWZ0ZXJfbXMYAiABKA0SEgoKYWx0ZXJuYXRlcxgDIAMoCSIpCglTdWJzY3JpYmUSDQoFZ3JvdXAYASABKAkSDQoFYWZ0ZXIYAiABKAQiHAoLVW5zdWJzY3JpYmUSDQoFZ3JvdXAYASABKAkiOAoKU3Vic2NyaWJlZBINCgVncm91cBgBIAEoCRINCgVhZnRlchgCIAEoBBIMCgRsYXN0GAMgASgEIi0KDFVuc3Vic2NyaWJlZBINCgVncm91cBgBIAEoCRIOCgZyZWFzb24YAiABKAkihgIKBFBvc3QSDQoFZ3JvdXAYASABKAkSDQoFb3JkZXIYAiABKAQSCgoCaWQYAyABKAkSJwoEZnJvbRgEIAEoCzIZLnJvb2tlcnkuY2xpZW50LnYxLkRldmljZRIMCgR0aW1lGAUgASgEEiUKBGtpbmQYBiABKA4yFy5yb29rZXJ5LmNsaWVudC52MS5LaW5kEhAKCHJlcGx5X3RvGAcgASgJEg8KB3BheWxvYWQYCCABKAwSEAoIbWVudGlvbnMYCSADKAkSEgoKcmVtb3ZlZF9ieRgKIAEoCRItCghsaWZldGltZRgLIAEoCzIbLnJvb2tlcnkuY2xpZW50LnYxLkxpZmV0aW1lKqQBCgRLaW5kEhQKEEtJTkRfVU5TUEVDSUZJRUQQABIICgRURVhUEAESCQoFSU1BR0UQAhIJCgVWSURFTxADEgkKBUFVRElPEAQSDAoIRE9DVU1FTlQQBRIMCghMT0NBVElPThAGEgsKB0NPTlRBQ1QQBxIKCgZTVEFUVVMQCBINCglFTkNSWVBURUQQCRILCgdDT05UUk9MEAoSCgoGQ1VTVE9NEAsqPgoEUm9sZRIUChBST0xFX1VOU1BFQ0lGSUVEEAASCQoFT1dORVIQARIJCgVBRE1JThACEgoKBk1FTUJFUhADKjQKA1dobxITCg9XSE9fVU5TUEVDSUZJRUQQABIMCghFVkVSWU9ORRABEgoKBkFETUlOUxACQkBaPmdpdGh1Yi5jb20vcm9va2VyeS1pbS9yb29rZXJ5L3Byb3RvL3Jvb2tlcnkvY2xpZW50L3YxO2NsaWVudHBiYgZwcm90bzM", [file_google_protobuf_duration, file_google_protobuf_timestamp]);
 
 /**
  * ClientFrame is what a client sends.
@@ -972,6 +972,14 @@ export type Deliver = Message<"rookery.client.v1.Deliver"> & {
    * @generated from field: uint32 first_device = 13;
    */
   firstDevice: number;
+
+  /**
+   * lifetime is the chat's disappearing timer when the server accepted a plaintext
+   * message. An encrypted message has it in its ciphertext.
+   *
+   * @generated from field: rookery.client.v1.Lifetime lifetime = 14;
+   */
+  lifetime?: Lifetime | undefined;
 };
 
 /**
@@ -980,6 +988,34 @@ export type Deliver = Message<"rookery.client.v1.Deliver"> & {
  */
 export const DeliverSchema: GenMessage<Deliver> = /*@__PURE__*/
   messageDesc(file_rookery_client_v1_client, 17);
+
+/**
+ * Lifetime repeats a chat's disappearing timer in a message, for devices that have missed the timer.
+ *
+ * @generated from message rookery.client.v1.Lifetime
+ */
+export type Lifetime = Message<"rookery.client.v1.Lifetime"> & {
+  /**
+   * seconds is 0 if the timer was turned off.
+   *
+   * @generated from field: uint32 seconds = 1;
+   */
+  seconds: number;
+
+  /**
+   * time is that of the message that set the timer.
+   *
+   * @generated from field: uint64 time = 2;
+   */
+  time: bigint;
+};
+
+/**
+ * Describes the message rookery.client.v1.Lifetime.
+ * Use `create(LifetimeSchema)` to create a new message.
+ */
+export const LifetimeSchema: GenMessage<Lifetime> = /*@__PURE__*/
+  messageDesc(file_rookery_client_v1_client, 18);
 
 /**
  * Range of orders, both ends included.
@@ -1003,7 +1039,7 @@ export type Range = Message<"rookery.client.v1.Range"> & {
  * Use `create(RangeSchema)` to create a new message.
  */
 export const RangeSchema: GenMessage<Range> = /*@__PURE__*/
-  messageDesc(file_rookery_client_v1_client, 18);
+  messageDesc(file_rookery_client_v1_client, 19);
 
 /**
  * Receipt carries watermarks of order; they never decrease.
@@ -1051,7 +1087,7 @@ export type Receipt = Message<"rookery.client.v1.Receipt"> & {
  * Use `create(ReceiptSchema)` to create a new message.
  */
 export const ReceiptSchema: GenMessage<Receipt> = /*@__PURE__*/
-  messageDesc(file_rookery_client_v1_client, 19);
+  messageDesc(file_rookery_client_v1_client, 20);
 
 /**
  * GroupEvent reports a change of a group. Events and messages share the
@@ -1153,7 +1189,7 @@ export type GroupEvent = Message<"rookery.client.v1.GroupEvent"> & {
  * Use `create(GroupEventSchema)` to create a new message.
  */
 export const GroupEventSchema: GenMessage<GroupEvent> = /*@__PURE__*/
-  messageDesc(file_rookery_client_v1_client, 20);
+  messageDesc(file_rookery_client_v1_client, 21);
 
 /**
  * Created is the first entry of every group.
@@ -1213,7 +1249,7 @@ export type GroupEvent_Created = Message<"rookery.client.v1.GroupEvent.Created">
  * Use `create(GroupEvent_CreatedSchema)` to create a new message.
  */
 export const GroupEvent_CreatedSchema: GenMessage<GroupEvent_Created> = /*@__PURE__*/
-  messageDesc(file_rookery_client_v1_client, 20, 0);
+  messageDesc(file_rookery_client_v1_client, 21, 0);
 
 /**
  * Added names users who were added or joined by invitation.
@@ -1239,7 +1275,7 @@ export type GroupEvent_Added = Message<"rookery.client.v1.GroupEvent.Added"> & {
  * Use `create(GroupEvent_AddedSchema)` to create a new message.
  */
 export const GroupEvent_AddedSchema: GenMessage<GroupEvent_Added> = /*@__PURE__*/
-  messageDesc(file_rookery_client_v1_client, 20, 1);
+  messageDesc(file_rookery_client_v1_client, 21, 1);
 
 /**
  * Removed names users who were removed or left.
@@ -1258,7 +1294,7 @@ export type GroupEvent_Removed = Message<"rookery.client.v1.GroupEvent.Removed">
  * Use `create(GroupEvent_RemovedSchema)` to create a new message.
  */
 export const GroupEvent_RemovedSchema: GenMessage<GroupEvent_Removed> = /*@__PURE__*/
-  messageDesc(file_rookery_client_v1_client, 20, 2);
+  messageDesc(file_rookery_client_v1_client, 21, 2);
 
 /**
  * RoleChanged names members with their new roles.
@@ -1277,7 +1313,7 @@ export type GroupEvent_RoleChanged = Message<"rookery.client.v1.GroupEvent.RoleC
  * Use `create(GroupEvent_RoleChangedSchema)` to create a new message.
  */
 export const GroupEvent_RoleChangedSchema: GenMessage<GroupEvent_RoleChanged> = /*@__PURE__*/
-  messageDesc(file_rookery_client_v1_client, 20, 3);
+  messageDesc(file_rookery_client_v1_client, 21, 3);
 
 /**
  * Updated holds all settings after the change. An absent text is empty.
@@ -1330,7 +1366,7 @@ export type GroupEvent_Updated = Message<"rookery.client.v1.GroupEvent.Updated">
  * Use `create(GroupEvent_UpdatedSchema)` to create a new message.
  */
 export const GroupEvent_UpdatedSchema: GenMessage<GroupEvent_Updated> = /*@__PURE__*/
-  messageDesc(file_rookery_client_v1_client, 20, 4);
+  messageDesc(file_rookery_client_v1_client, 21, 4);
 
 /**
  * Deleted is the last entry of a group.
@@ -1345,7 +1381,7 @@ export type GroupEvent_Deleted = Message<"rookery.client.v1.GroupEvent.Deleted">
  * Use `create(GroupEvent_DeletedSchema)` to create a new message.
  */
 export const GroupEvent_DeletedSchema: GenMessage<GroupEvent_Deleted> = /*@__PURE__*/
-  messageDesc(file_rookery_client_v1_client, 20, 5);
+  messageDesc(file_rookery_client_v1_client, 21, 5);
 
 /**
  * GroupMember is a member of a group.
@@ -1369,7 +1405,7 @@ export type GroupMember = Message<"rookery.client.v1.GroupMember"> & {
  * Use `create(GroupMemberSchema)` to create a new message.
  */
 export const GroupMemberSchema: GenMessage<GroupMember> = /*@__PURE__*/
-  messageDesc(file_rookery_client_v1_client, 21);
+  messageDesc(file_rookery_client_v1_client, 22);
 
 /**
  * DeviceEvent reports that this user's devices changed, or that one needs prekeys.
@@ -1412,7 +1448,7 @@ export type DeviceEvent = Message<"rookery.client.v1.DeviceEvent"> & {
  * Use `create(DeviceEventSchema)` to create a new message.
  */
 export const DeviceEventSchema: GenMessage<DeviceEvent> = /*@__PURE__*/
-  messageDesc(file_rookery_client_v1_client, 22);
+  messageDesc(file_rookery_client_v1_client, 23);
 
 /**
  * DeviceInfo describes a linked device.
@@ -1441,7 +1477,7 @@ export type DeviceInfo = Message<"rookery.client.v1.DeviceInfo"> & {
  * Use `create(DeviceInfoSchema)` to create a new message.
  */
 export const DeviceInfoSchema: GenMessage<DeviceInfo> = /*@__PURE__*/
-  messageDesc(file_rookery_client_v1_client, 23);
+  messageDesc(file_rookery_client_v1_client, 24);
 
 /**
  * Presence of a watched user: online, or the time last seen, if that user's
@@ -1471,7 +1507,7 @@ export type Presence = Message<"rookery.client.v1.Presence"> & {
  * Use `create(PresenceSchema)` to create a new message.
  */
 export const PresenceSchema: GenMessage<Presence> = /*@__PURE__*/
-  messageDesc(file_rookery_client_v1_client, 24);
+  messageDesc(file_rookery_client_v1_client, 25);
 
 /**
  * TypingNotice reports that a user started or stopped typing.
@@ -1512,7 +1548,7 @@ export type TypingNotice = Message<"rookery.client.v1.TypingNotice"> & {
  * Use `create(TypingNoticeSchema)` to create a new message.
  */
 export const TypingNoticeSchema: GenMessage<TypingNotice> = /*@__PURE__*/
-  messageDesc(file_rookery_client_v1_client, 25);
+  messageDesc(file_rookery_client_v1_client, 26);
 
 /**
  * Signal comes from another device and is delivered at most once.
@@ -1536,7 +1572,7 @@ export type Signal = Message<"rookery.client.v1.Signal"> & {
  * Use `create(SignalSchema)` to create a new message.
  */
 export const SignalSchema: GenMessage<Signal> = /*@__PURE__*/
-  messageDesc(file_rookery_client_v1_client, 26);
+  messageDesc(file_rookery_client_v1_client, 27);
 
 /**
  * Drained reports that every entry stored when this connection attached has
@@ -1565,7 +1601,7 @@ export type Drained = Message<"rookery.client.v1.Drained"> & {
  * Use `create(DrainedSchema)` to create a new message.
  */
 export const DrainedSchema: GenMessage<Drained> = /*@__PURE__*/
-  messageDesc(file_rookery_client_v1_client, 27);
+  messageDesc(file_rookery_client_v1_client, 28);
 
 /**
  * Pong answers Ping.
@@ -1580,7 +1616,7 @@ export type Pong = Message<"rookery.client.v1.Pong"> & {
  * Use `create(PongSchema)` to create a new message.
  */
 export const PongSchema: GenMessage<Pong> = /*@__PURE__*/
-  messageDesc(file_rookery_client_v1_client, 28);
+  messageDesc(file_rookery_client_v1_client, 29);
 
 /**
  * Error answers one frame. A send that gets one was definitely not accepted.
@@ -1644,7 +1680,7 @@ export type Error = Message<"rookery.client.v1.Error"> & {
  * Use `create(ErrorSchema)` to create a new message.
  */
 export const ErrorSchema: GenMessage<Error> = /*@__PURE__*/
-  messageDesc(file_rookery_client_v1_client, 29);
+  messageDesc(file_rookery_client_v1_client, 30);
 
 /**
  * GoAway announces that this connection is about to be closed.
@@ -1673,7 +1709,7 @@ export type GoAway = Message<"rookery.client.v1.GoAway"> & {
  * Use `create(GoAwaySchema)` to create a new message.
  */
 export const GoAwaySchema: GenMessage<GoAway> = /*@__PURE__*/
-  messageDesc(file_rookery_client_v1_client, 30);
+  messageDesc(file_rookery_client_v1_client, 31);
 
 /**
  * Subscribe asks for the posts of a channel that the user is a member of, for as
@@ -1700,7 +1736,7 @@ export type Subscribe = Message<"rookery.client.v1.Subscribe"> & {
  * Use `create(SubscribeSchema)` to create a new message.
  */
 export const SubscribeSchema: GenMessage<Subscribe> = /*@__PURE__*/
-  messageDesc(file_rookery_client_v1_client, 31);
+  messageDesc(file_rookery_client_v1_client, 32);
 
 /**
  * Unsubscribe ends a subscription. The user stays a member.
@@ -1719,7 +1755,7 @@ export type Unsubscribe = Message<"rookery.client.v1.Unsubscribe"> & {
  * Use `create(UnsubscribeSchema)` to create a new message.
  */
 export const UnsubscribeSchema: GenMessage<Unsubscribe> = /*@__PURE__*/
-  messageDesc(file_rookery_client_v1_client, 32);
+  messageDesc(file_rookery_client_v1_client, 33);
 
 /**
  * Subscribed answers Subscribe. It comes again, without a ref, wherever the
@@ -1753,7 +1789,7 @@ export type Subscribed = Message<"rookery.client.v1.Subscribed"> & {
  * Use `create(SubscribedSchema)` to create a new message.
  */
 export const SubscribedSchema: GenMessage<Subscribed> = /*@__PURE__*/
-  messageDesc(file_rookery_client_v1_client, 33);
+  messageDesc(file_rookery_client_v1_client, 34);
 
 /**
  * Unsubscribed says that a subscription has ended. It also answers an
@@ -1780,7 +1816,7 @@ export type Unsubscribed = Message<"rookery.client.v1.Unsubscribed"> & {
  * Use `create(UnsubscribedSchema)` to create a new message.
  */
 export const UnsubscribedSchema: GenMessage<Unsubscribed> = /*@__PURE__*/
-  messageDesc(file_rookery_client_v1_client, 34);
+  messageDesc(file_rookery_client_v1_client, 35);
 
 /**
  * Post is a message in a channel. It has no seq, and is not acked.
@@ -1839,6 +1875,13 @@ export type Post = Message<"rookery.client.v1.Post"> & {
    * @generated from field: string removed_by = 10;
    */
   removedBy: string;
+
+  /**
+   * lifetime is as in Deliver.
+   *
+   * @generated from field: rookery.client.v1.Lifetime lifetime = 11;
+   */
+  lifetime?: Lifetime | undefined;
 };
 
 /**
@@ -1846,7 +1889,7 @@ export type Post = Message<"rookery.client.v1.Post"> & {
  * Use `create(PostSchema)` to create a new message.
  */
 export const PostSchema: GenMessage<Post> = /*@__PURE__*/
-  messageDesc(file_rookery_client_v1_client, 35);
+  messageDesc(file_rookery_client_v1_client, 36);
 
 /**
  * Kind is the type of a message's payload. The server stores it without
