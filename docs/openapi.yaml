@@ -313,7 +313,7 @@ paths:
       tags: [users]
       operationId: block
       summary: Block a user
-      description: A blocked user's messages get `sent` and are dropped. That user sees what the privacy setting `NOBODY` shows. The block ends if its account is deleted.
+      description: A blocked user's messages get `sent` and are dropped. That user sees what the privacy setting `NOBODY` shows, and no `picture` or `about`. The block ends if its account is deleted.
       responses:
         "204": { description: "The user is blocked." }
         "400": { $ref: "#/components/responses/InvalidArgument" }

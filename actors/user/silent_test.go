@@ -133,6 +133,25 @@ func blockingPair(t *testing.T) pair {
 	return p
 }
 
+// A blocked user must not follow the blocker's picture and about text.
+func TestBlockHidesThePictureAndTheAboutText(t *testing.T) {
+	p := blockingPair(t)
+	patch := &nodepb.PatchProfile{Name: new("Bob"), Picture: new("m_1"), About: new("away")}
+	p.submit("bob", &nodepb.Ask{Asker: "bob", Device: 1, Body: &nodepb.Ask_PatchProfile{PatchProfile: patch}})
+	seenBy := func(user string) string {
+		ask := &nodepb.Ask{Asker: user, Generation: p.state(user).account.GetGeneration(), Body: &nodepb.Ask_GetProfile{GetProfile: &nodepb.GetProfile{}}}
+		profile := p.submit("bob", ask).GetProfile().GetProfile()
+		return profile.GetName() + profile.GetPicture() + profile.GetAbout()
+	}
+	if got := seenBy("alice"); got != "Bob" {
+		t.Errorf("the blocked user sees %q", got)
+	}
+	p.run("unblock bob/1 alice")
+	if got := seenBy("alice"); got != "Bobm_1away" {
+		t.Errorf("after the block, she sees %q", got)
+	}
+}
+
 // waiting returns the payloads of each message that waits for a device, and the count of dropped ones.
 func (p pair) waiting(user string, device uint32) (texts []string, skipped uint64) {
 	page := p.submit(user, &nodepb.Ask{Asker: user, Device: device, Body: &nodepb.Ask_List{List: &nodepb.List{Limit: 1000}}}).GetPage()

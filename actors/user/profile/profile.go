@@ -15,6 +15,8 @@ type User interface {
 	plug.User
 	// ShowsPresenceTo reports whether another user may see when this one is online.
 	ShowsPresenceTo(user string) bool
+	// Ignores reports whether this user has blocked another.
+	Ignores(user string) bool
 	Presence() (online bool, lastSeen uint64)
 	// TellGroupsStatus tells the user's groups whether it is a bot, among other things.
 	TellGroupsStatus()
@@ -93,6 +95,9 @@ func (f Feature) get(ask *nodepb.Ask) {
 	v := &nodepb.ProfileView{Profile: PublicPart(p)}
 	if own {
 		v.Profile.LastSeen, v.Profile.Groups, v.Profile.ReadReceipts = p.GetLastSeen(), p.GetGroups(), p.GetReadReceipts()
+	}
+	if f.user.Ignores(ask.GetAsker()) {
+		v.Profile.Picture, v.Profile.About = "", "" // as if the user had removed them
 	}
 	if f.user.ShowsPresenceTo(ask.GetAsker()) {
 		v.Online, v.LastSeen = f.user.Presence()

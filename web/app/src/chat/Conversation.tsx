@@ -37,8 +37,9 @@ function whyMissing(id: string): string {
 
 export function Conversation({ id }: { id: string }) {
   const [dragging, setDragging] = useState(false);
-  const reason = !isGroup(id) && profileOf(id).missing ? whyMissing(id) : whyReadOnly(id);
-  const notice = reason ? <p>{reason}</p> : plugins.composerNotice(id);
+  const isMissing = !isGroup(id) && profileOf(id).missing;
+  const reason = isMissing ? whyMissing(id) : whyReadOnly(id);
+  const notice = (!isMissing && plugins.composerNotice(id)) || (reason && <p>{reason}</p>);
   useEffect(() => {
     // No event reports a channel's number of subscribers. Offline, the stored one will do.
     if (isChannel(id)) refreshGroup(id).catch(() => undefined);

@@ -1,5 +1,5 @@
 // The menus of a conversation and of a message.
-import { isFile, isUserId, mayEdit, pollOf, textOf, timerAt, type Message } from "../../../client/src/internal";
+import { isFile, isGroup, isUserId, mayEdit, pollOf, textOf, timerAt, type Message } from "../../../client/src/internal";
 import { checkLock } from "../encryption/state";
 import { getMessage } from "../history/queries";
 import { arrangeMenu } from "../list/arrange";
@@ -155,7 +155,7 @@ export function deletions(messages: Message[]): MenuItem[] {
   if (!chat) return [];
   const admin = (chatOf(chat)?.group?.role ?? "MEMBER") !== "MEMBER";
   const own = messages.every(({ from }) => from === me());
-  const reachable = messages.every(({ state, body }) => state === "queued" || (!state && body.type !== "deleted" && !whyReadOnly(chat)));
+  const reachable = messages.every(({ state, body }) => state === "queued" || (!state && body.type !== "deleted" && (!isGroup(chat) || !whyReadOnly(chat))));
   const item = (label: string, ask: (messages: Message[]) => Promise<boolean>, remove: (message: Message) => Promise<void>): MenuItem => {
     const run = async () => {
       if (!(await ask(messages))) return;

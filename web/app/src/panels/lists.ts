@@ -2,6 +2,7 @@
 // app fetches them after it connects, when the user returns to it, and when another tab or device has marked a change.
 import { computed, effect, signal, type Signal } from "@preact/signals";
 import type { ConversationSummary } from "@rookery/client";
+import { blocked } from "../state/blocked";
 import { chatOf, parts } from "../state/chats";
 import { coalesce } from "../state/keyed";
 import { setMarks } from "../state/marks";
@@ -11,7 +12,7 @@ import { client, me, online } from "../state/session";
 import { attempt } from "../ui/toast";
 
 export const contacts = signal<string[]>([]);
-export const blocked = signal<string[]>([]);
+export { blocked };
 /** The users whose messages this user has read or answered, on any device. */
 export const accepted = signal<string[]>([]);
 

@@ -9,6 +9,7 @@ import { model, setModel, storage, write } from "../history/database";
 import { countAlbum, describeMessage } from "../text/describe";
 import { t } from "../text/language";
 import { attempt, toast, toastError } from "../ui/toast";
+import { blocked } from "./blocked";
 import { reportArrivals } from "./arrivals";
 import { draftOf, updateDraft } from "./drafts";
 import { keyedSignals } from "./keyed";
@@ -76,9 +77,9 @@ export function summaryOf(message: Message, count = 1): string {
   return describeMessage(message, { me: me(), nameOf: (user) => nameIn(message, user), channel: isChannel(message.chat) }, mentionName);
 }
 
-/** Why the user cannot send to a group, or nothing. */
+/** Why the user cannot send to a conversation, or nothing. */
 export function whyReadOnly(id: string): string | undefined {
-  if (!isGroup(id)) return undefined;
+  if (!isGroup(id)) return blocked.value.includes(id) ? t("You have blocked this user.") : undefined;
   const chat = chatOf(id);
   if (sdk.isClosed(chat)) return t("This group is closed.");
   if (!chat || chat.left) return isChannel(id) ? t("You are not a member of this channel.") : t("You are not a member of this group.");

@@ -4,6 +4,7 @@ import { isAmendment, marksId, waitsForRecipient, type Amendment, type Attachmen
 import { describeError } from "../text/errors";
 import { t } from "../text/language";
 import { toast } from "../ui/toast";
+import { blocked } from "./blocked";
 import { chatTitle, parts, timelineOf } from "./chats";
 import { keyedSignals } from "./keyed";
 import { client } from "./session";
@@ -16,19 +17,21 @@ export const uploadProgress = keyedSignals<number | undefined>(() => undefined);
 /** Counts the messages that the user has sent to a conversation from this tab. */
 export const sendCount = keyedSignals(() => 0);
 
-async function counted<T>(chat: string, sending: Promise<T>): Promise<T> {
-  const result = await sending;
+/** A dialog or a retry may still offer a user who has been blocked since. */
+async function counted<T>(chat: string, send: () => Promise<T>): Promise<T> {
+  if (blocked.peek().includes(chat)) throw new Error(t("You have blocked this user."));
+  const result = await send();
   sendCount(chat).value++;
   return result;
 }
 
 /** Resolves to the message's id. */
-export const send = (chat: string, content: MessageContent, replyTo?: string, onSaved?: () => void) => counted(chat, timelineOf(chat).send(content, { replyTo, onSaved }));
-export const retry = ({ chat, id }: Message) => counted(chat, timelineOf(chat).retry(id));
+export const send = (chat: string, content: MessageContent, replyTo?: string, onSaved?: () => void) => counted(chat, () => timelineOf(chat).send(content, { replyTo, onSaved }));
+export const retry = ({ chat, id }: Message) => counted(chat, () => timelineOf(chat).retry(id));
 export const sendFile = (chat: string, { file, name = "", ...details }: Attachment, replyTo?: string, onSaved?: () => void) =>
-  counted(chat, timelineOf(chat).sendFile(file, { ...details, name, replyTo, onSaved }));
-export const forward = (messages: Message[], to: string) => counted(to, parts().sender.forward(messages, to));
-export const sendCopy = (message: Message) => counted(message.chat, parts().sender.sendCopy(message));
+  counted(chat, () => timelineOf(chat).sendFile(file, { ...details, name, replyTo, onSaved }));
+export const forward = (messages: Message[], to: string) => counted(to, () => parts().sender.forward(messages, to));
+export const sendCopy = (message: Message) => counted(message.chat, () => parts().sender.sendCopy(message));
 /** Sends a change that a timeline refuses: an admin's removal, a custom message's new data, or a lost change once more. */
 export const sendChange = (target: Message, change: Amendment) => parts().sender.amend(target, change);
 export const settleRefusedChanges = (chat: string, decision: "send" | "discard") => parts().sender.settleRefusedChanges(chat, decision);

@@ -3,6 +3,7 @@ import { effect, untracked } from "@preact/signals";
 import { newId } from "@rookery/client";
 import type { CallRecord } from "../../../../client/src/internal";
 import { serverTime } from "../../history/clock";
+import { blocked } from "../../state/blocked";
 import { nameOf } from "../../state/people";
 import { client } from "../../state/session";
 import { t } from "../../text/language";
@@ -35,7 +36,9 @@ export const phone = new Phone({
   camera: async (facing) => (await navigator.mediaDevices.getUserMedia({ video: { facingMode: { exact: facing } } })).getVideoTracks()[0],
   servers: () => client().request<RTCConfiguration>("GET", "/v1/ice", undefined, { signal: AbortSignal.timeout(serversMs) }),
   connection: (servers) => new RTCPeerConnection(servers),
-  missed: (user, video) => void client().queue(user, `📞 Missed ${video ? "video" : "voice"} call`).catch(() => undefined),
+  missed(user, video) {
+    if (!blocked.peek().includes(user)) client().queue(user, `📞 Missed ${video ? "video" : "voice"} call`).catch(() => undefined);
+  },
   newId,
 });
 
@@ -44,6 +47,12 @@ effect(() => {
   if (call?.phase.value !== "ringing") return;
   notify({ type: "call", chat: call.peer, title: untracked(() => nameOf(call.peer)), body: call.video ? t("Incoming video call") : t("Incoming voice call") });
   return () => tellWorker({ dismiss: call.peer, type: "call" });
+});
+
+// The server stops a blocked user's signals, but a call that has begun no longer needs them.
+effect(() => {
+  const call = phone.call.value;
+  if (call && blocked.value.includes(call.peer)) untracked(() => call.hangUp());
 });
 
 function resultOf({ startedAt, outcome, phase }: Call): CallRecord["result"] {
