@@ -4653,7 +4653,7 @@ components:
         expires: { $ref: "#/components/schemas/Number64", description: "In a mailbox: the end of the sender's `ttl`, in the form of `time`." }
         firstDevice: { type: integer, minimum: 2, description: "In a direct message from device 0, if the sender's name has had an earlier owner: this owner's first device." }
         lifetime: { $ref: "#/components/schemas/Lifetime" }
-        mentions: { type: array, maxItems: 64, items: { type: string }, description: "User ids, or `*key` if the message has passed the hook or the rules only as a key." }
+        mentions: { type: array, maxItems: 64, items: { type: string }, description: "User ids, or `*key` if the message has passed the hook or the rules only as a key, or `*restricted` if it is encrypted and its sender may only react and delete." }
         payload: { $ref: "#/components/schemas/Bytes", description: "This device's own payload, if the sender gave one per device." }
     Receipt:
       type: object
@@ -4937,7 +4937,7 @@ components:
               payload: { $ref: "#/components/schemas/Bytes" }
         replyTo: { $ref: "#/components/schemas/MessageId" }
         media: { $ref: "#/components/schemas/SendMedia" }
-        mentions: { type: array, maxItems: 64, items: { type: string }, description: "User ids, or `*key` if the message has passed the hook or the rules only as a key." }
+        mentions: { type: array, maxItems: 64, items: { type: string }, description: "User ids, or `*key` if the message has passed the hook or the rules only as a key, or `*restricted` if it is encrypted and its sender may only react and delete." }
         removedBy: { type: string }
     WebhookReceipt:
       type: object

@@ -16,6 +16,8 @@ import (
 //   - A message is accepted once (isReplay, isNewSignal). A repair or a new session passes the ratchet.
 //   - What has passed the server as a key carries no content (isDisguised, isKeyOnly, passesBlock). Such a
 //     message has avoided blocks and moderation.
+//   - Where only admins may send, a member only reacts and deletes (exceedsRestriction). The server cannot tell those
+//     from a timer or an edit.
 //   - Each field of a control has its own senders (rightsOf). README.md says who is trusted for what.
 //   - A device confirms a message or a change if its ack proves nothing (mustConfirm). An unapproved device
 //     acks too.
@@ -157,6 +159,19 @@ func isDisguised(in Incoming, h header) bool {
 		return false
 	}
 	return h.Kind != KindControl || isKeyOnly(in)
+}
+
+// restrictedMark is the mention that the server adds to the message of a member who may not send. See actors/group.
+const restrictedMark = "*restricted"
+
+// exceedsRestriction reports whether a member who may not send has sent more than a reaction or a deletion.
+func (d decrypted) exceedsRestriction(in Incoming) bool {
+	if !slices.Contains(in.Mentions, restrictedMark) {
+		return false
+	}
+	var content map[string]json.RawMessage
+	isOneBody := json.Unmarshal(d.payload, &content) == nil && len(content) == 1
+	return !isOneBody || content["reaction"] == nil && content["delete"] == nil
 }
 
 // isKeyOnly reports whether a CONTROL entry may carry only a control, or the repair of another entry.

@@ -221,3 +221,15 @@ func TestRuleMayAnswer(t *testing.T) {
 		{"from an unapproved device", unapproved, false},
 	})
 }
+
+func TestRuleExceedsRestriction(t *testing.T) {
+	check(t, func(s *scene) bool { return s.d.exceedsRestriction(s.entry.In) }, rows[bool]{
+		{"a timer", unchanged, true},
+		{"an admin's timer", func(s *scene) { s.entry.In.Mentions = nil }, false},
+		{"a vote", saying(`{"reaction":{"emoji":"1"}}`), false},
+		{"a deletion", saying(`{"delete":{}}`), false},
+		{"an edit", saying(`{"edit":{"text":"spam"}}`), true},
+		{"a timer beside an empty deletion", saying(`{"delete":null,"timer":{}}`), true},
+		{"other bytes", saying(`spam`), true},
+	}, saying(`{"timer":{}}`), func(s *scene) { s.entry.In.Mentions = []string{restrictedMark} })
+}

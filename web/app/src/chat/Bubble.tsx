@@ -116,7 +116,7 @@ export function Bubble({ message, album, first, last, wanted, tick }: BubbleProp
           {photos ? <Album chat={chat} messages={photos} selecting={selecting} writable={writable} /> : isFile(body) && <FileView message={message} content={body} />}
           {body.type === "location" && <LocationCard place={body} />}
           {body.type === "contact" && <ContactCard card={body} />}
-          {card ?? (poll && <PollCard message={message} poll={poll} writable={writable} />)}
+          {card ?? (poll && <PollCard message={message} poll={poll} />)}
           <div class="bubble-text" dir={(text ? isRightToLeft(text) : rightToLeft) ? "rtl" : "ltr"}>
             {text && <Text text={text} mentions={message.mentions} unfolded={wanted} />}
             {(body.type === "deleted" || body.type === "raw" || (body.type === "text" && !body.text && !card)) && (

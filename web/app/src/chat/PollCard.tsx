@@ -1,12 +1,15 @@
 import { useRef, useState } from "preact/hooks";
-import { choicesIn, countVotes, mayLackVotes, type Message, type Poll } from "../../../client/src/internal";
-import { chatOf, timelineOf } from "../state/chats";
+import { choicesIn, countVotes, type Message, type Poll } from "../../../client/src/internal";
+import { blocked } from "../state/blocked";
+import { mayVoteAndDelete, timelineOf } from "../state/chats";
 import { me } from "../state/session";
 import { plural, t } from "../text/language";
 import { attempt } from "../ui/toast";
 import { showDetails } from "./actions";
+import { MissingVotes } from "./MissingVotes";
 
-export function PollCard({ message, poll, writable }: { message: Message; poll: Poll; writable: boolean }) {
+export function PollCard({ message, poll }: { message: Message; poll: Poll }) {
+  const mayVote = mayVoteAndDelete(message.chat) && !blocked.value.includes(message.chat);
   const stored = message.reactions?.find(({ user }) => user === me())?.emoji ?? "";
   // A second click may come before the message shows the first.
   const [cast, setCast] = useState<string>();
@@ -28,13 +31,13 @@ export function PollCard({ message, poll, writable }: { message: Message; poll: 
       <span class="hint">{poll.multiple ? t("Choose one or more") : t("Choose one")}</span>
       {votes.map(({ option, users }, i) => (
         <label key={i} class="choice">
-          <input type="checkbox" checked={mine.includes(i + 1)} disabled={!writable || Boolean(message.state)} onChange={() => vote(i + 1)} />
+          <input type="checkbox" checked={mine.includes(i + 1)} disabled={!mayVote || Boolean(message.state)} onChange={() => vote(i + 1)} />
           <bdi>{option}</bdi>
           <span class="hint">{plural(users.length, "{count} vote", "{count} votes")}</span>
           <progress aria-hidden max={voters || 1} value={users.length} />
         </label>
       ))}
-      {mayLackVotes(message, chatOf(message.chat)?.marks?.["outside"]) && <span class="hint">{t("Some earlier votes may be missing on this device.")}</span>}
+      <MissingVotes poll={message} />
       <button type="button" class="link-button" onClick={() => showDetails(message)}>{t("View votes")}</button>
     </div>
   );

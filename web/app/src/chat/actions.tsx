@@ -1,12 +1,12 @@
 // The menus of a conversation and of a message.
-import { isFile, isGroup, isUserId, mayEdit, pollOf, textOf, timerAt, type Message } from "../../../client/src/internal";
+import { isFile, isUserId, mayEdit, pollOf, textOf, timerAt, type Message } from "../../../client/src/internal";
 import { checkLock } from "../encryption/state";
 import { getMessage } from "../history/queries";
 import { arrangeMenu } from "../list/arrange";
 import { showReport } from "../panels/showReport";
 import { plugins } from "../plugins";
 import { vault } from "../recovery/state";
-import { chatOf, clearChat, isChannel, timelineOf, whyReadOnly } from "../state/chats";
+import { chatOf, clearChat, isChannel, mayVoteAndDelete, timelineOf, whyReadOnly } from "../state/chats";
 import { draftOf, updateDraft, type Draft } from "../state/drafts";
 import { closeChat, openChatId } from "../state/navigation";
 import { removeMessage, send, sendChange } from "../state/sending";
@@ -155,7 +155,7 @@ export function deletions(messages: Message[]): MenuItem[] {
   if (!chat) return [];
   const admin = (chatOf(chat)?.group?.role ?? "MEMBER") !== "MEMBER";
   const own = messages.every(({ from }) => from === me());
-  const reachable = messages.every(({ state, body }) => state === "queued" || (!state && body.type !== "deleted" && (!isGroup(chat) || !whyReadOnly(chat))));
+  const reachable = messages.every(({ state, body }) => state === "queued" || (!state && body.type !== "deleted" && mayVoteAndDelete(chat)));
   const item = (label: string, ask: (messages: Message[]) => Promise<boolean>, remove: (message: Message) => Promise<void>): MenuItem => {
     const run = async () => {
       if (!(await ask(messages))) return;

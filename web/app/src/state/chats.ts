@@ -87,6 +87,12 @@ export function whyReadOnly(id: string): string | undefined {
   return isChannel(id) ? t("Only admins post in this channel.") : t("Only admins can send messages to this group.");
 }
 
+/** Whether the user may vote, and delete its own messages for everyone. */
+export function mayVoteAndDelete(id: string): boolean {
+  const chat = chatOf(id);
+  return chat !== undefined && sdk.mayVoteAndDelete(chat);
+}
+
 function show(loaded: Chat[]): void {
   batch(() => {
     const added = loaded.filter((chat) => !chats(chat.id).peek()).map((chat) => chat.id);

@@ -4,7 +4,8 @@
 import type { ChatMessage, Live, TimelineSnapshot } from "./api.js";
 import type { AppSnapshot } from "./app.js";
 import type { Model } from "./model.js";
-import { mayChange } from "./rules/permissions.js";
+import { maySend, mayVoteAndDelete } from "./rules/permissions.js";
+import { lacksKeys } from "./rules/plaintext.js";
 import { chatEnd } from "./rules/positions.js";
 import { newChat, type Chat, type Message } from "./rules/rows.js";
 import { spanAt } from "./rules/spans.js";
@@ -114,7 +115,7 @@ export class Feed implements Live<TimelineSnapshot> {
 
   /** Of a chat's row, only the tick, the right to change and the encryption go into an item. So most items need not be made again. */
   #itemOf(row: Message, chat: Chat): ChatMessage {
-    const rights = [mayChange(chat, this.#model), chat.encryptedSince].join();
+    const rights = [maySend(chat), mayVoteAndDelete(chat), lacksKeys(chat, this.#model), chat.encryptedSince].join();
     const quoted = this.#slice?.quoted.get(row.replyTo ?? "");
     const uploaded = this.#uploads.get(row.id);
     const known = this.#items.get(row);

@@ -67,7 +67,7 @@ export function messageOf(
     },
     canEdit: mayEdit(row, me) && mayChange(chat, author),
     canDelete: mayDelete(row, chat, me) && (isOnlyHere(row) || !lacksKeys(chat, author)),
-    canReact: mayReact(row, chat) && mayChange(chat, author),
+    canReact: mayReact(row, chat) && !lacksKeys(chat, author),
   };
 }
 

@@ -8,6 +8,7 @@ import { formatList, formatMoment } from "../../text/format";
 import { isolate, t } from "../../text/language";
 import { Dialog } from "../../ui/Dialog";
 import { messagesById, useStored } from "../collections/stored";
+import { MissingVotes } from "../MissingVotes";
 
 /** Each name costs a request for its profile, so further users are shown as they are known. */
 const maxNames = 30;
@@ -55,6 +56,7 @@ export function MessageInfo({ message: opened }: { message: Message }) {
           </div>
         ))}
       </dl>
+      {poll && <MissingVotes poll={message} />}
       {error && !receipts && <p class="error-text">{t("Who has read this is unknown.")} {error}</p>}
     </Dialog>
   );

@@ -1,7 +1,7 @@
 // What the user may do.
 import { encryptedProblem, RookeryError } from "../../errors.js";
 import type { ChatSummary } from "../api.js";
-import { hasEnded, isClosed, isFile, isNotice, isOnlyHere } from "./kinds.js";
+import { hasEnded, isChannel, isClosed, isFile, isNotice, isOnlyHere } from "./kinds.js";
 import { lacksKeys, refusesPlaintext, type Author } from "./plaintext.js";
 import { pollOf } from "./polls.js";
 import type { Chat, Listing, Message } from "./rows.js";
@@ -9,6 +9,11 @@ import type { Chat, Listing, Message } from "./rows.js";
 export function maySend({ left, group }: Listing): boolean {
   const reserved = group?.whoMaySend === "ADMINS" && group.role === "MEMBER";
   return !left && !reserved;
+}
+
+/** Where only admins may send, a member may still vote, and delete its own messages. A channel's subscriber may not. */
+export function mayVoteAndDelete(chat: Listing): boolean {
+  return maySend(chat) || (!chat.left && !isChannel(chat));
 }
 
 export function whyCannotSend(chat: Chat, author: Author): ChatSummary["cannotSend"] {
@@ -25,7 +30,7 @@ export function checkNotEnded(chat: Chat, author: Author): void {
   if (why) throw new RookeryError("failed_precondition", why.message, { reason: isClosed(chat) ? "group_closed" : "" });
 }
 
-/** Reports whether the others would obey an edit, a deletion or a reaction. */
+/** Reports whether the others would obey an edit. */
 export function mayChange(chat: Chat, author: Author): boolean {
   return maySend(chat) && !lacksKeys(chat, author);
 }
@@ -41,11 +46,11 @@ export function mayEdit({ from, device, protection, state, body }: Message, me: 
 /** What the server does not have yet can be deleted also where the user may no longer write. */
 export function mayDelete({ from, state, body }: Message, chat: Listing, me: string): boolean {
   if (from !== me || body.type === "deleted" || isNotice(body)) return false;
-  return state !== undefined || maySend(chat);
+  return state !== undefined || mayVoteAndDelete(chat);
 }
 
 /** A reaction must not overtake its target. */
 export function mayReact(message: Message, chat: Listing): boolean {
   if (isOnlyHere(message) || message.body.type === "deleted" || isNotice(message.body)) return false;
-  return maySend(chat);
+  return pollOf(message) ? mayVoteAndDelete(chat) : maySend(chat);
 }
