@@ -206,7 +206,7 @@ func (c *Client) Group(ctx context.Context, group string) (Group, error) {
 // UpdateGroup changes a group's settings and returns the group. It is for admins.
 func (c *Client) UpdateGroup(ctx context.Context, group string, update GroupUpdate) (Group, error) {
 	var out groupAnswer
-	err := c.groupCall(ctx, "update group", http.MethodPatch, group, "", update, &out)
+	err := c.changeGroup(ctx, "update group", http.MethodPatch, group, "", update, &out)
 	if update.Encrypted != nil {
 		c.groupChanged(ctx, group, e2ee.MemberChange{})
 	}
@@ -215,6 +215,5 @@ func (c *Client) UpdateGroup(ctx context.Context, group string, update GroupUpda
 
 // DeleteGroup deletes a group for all members. It is for the owner.
 func (c *Client) DeleteGroup(ctx context.Context, group string) error {
-	c.finishDeletions(ctx)
-	return c.groupCall(ctx, "delete group", http.MethodDelete, group, "", nil, nil)
+	return c.changeGroup(ctx, "delete group", http.MethodDelete, group, "", nil, nil)
 }

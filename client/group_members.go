@@ -47,7 +47,7 @@ func (c *Client) memberCall(ctx context.Context, what, method, group, user strin
 	if user == "" {
 		return fmt.Errorf("client: %s: %w: user: must not be empty", what, ErrInvalidArgument)
 	}
-	err := c.groupCall(ctx, what, method, group, "/members/"+segment(user), in, nil)
+	err := c.changeGroup(ctx, what, method, group, "/members/"+segment(user), in, nil)
 	var change e2ee.MemberChange
 	if err == nil && method == http.MethodPut {
 		change.Added = []string{user}
@@ -71,7 +71,7 @@ func (c *Client) AddMembers(ctx context.Context, group string, users []string) (
 	var out struct {
 		NotAdded []NotAdded `json:"notAdded"`
 	}
-	err := c.groupCall(ctx, "add members", http.MethodPost, group, "/members", map[string][]string{"users": append([]string{}, users...)}, &out)
+	err := c.changeGroup(ctx, "add members", http.MethodPost, group, "/members", map[string][]string{"users": append([]string{}, users...)}, &out)
 	var change e2ee.MemberChange
 	if err == nil {
 		change.Added = slices.DeleteFunc(slices.Clone(users), func(user string) bool {
@@ -105,18 +105,7 @@ func (c *Client) LeaveGroup(ctx context.Context, group string) error {
 	if err != nil {
 		return wrap("leave group", err)
 	}
-	c.finishDeletions(ctx)
 	return c.memberCall(ctx, "leave group", http.MethodDelete, group, user, nil)
-}
-
-// deletionsWait bounds finishDeletions.
-const deletionsWait = 2 * time.Second
-
-// finishDeletions lets an encrypted deletion reach the server's history and the former members, which only a member can ask for.
-func (c *Client) finishDeletions(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, deletionsWait)
-	defer cancel()
-	_ = c.FlushKeys(ctx) // leaving must not depend on other conversations
 }
 
 // CreateInvite makes an invitation to a group. Its holder also needs the group's id. A

@@ -59,3 +59,21 @@ func TestWhatAMemberMaySendWhereOnlyAdminsMay(t *testing.T) {
 		}
 	}
 }
+
+// A change of the members goes by REST, and must not overtake the messages that wait in the outbox.
+func TestARemovalFollowsEarlierMessages(t *testing.T) {
+	t.Parallel()
+	alice, bob, group, _ := adminsOnly(t, newNode(t), true) // the first message must wait for its key
+	_, err := alice.Queue(t.Context(), client.GroupText(group.Group, "goodbye"))
+	must(t, err, alice.RemoveMember(t.Context(), group.Group, "sealed-bob"))
+	for {
+		switch e := next[client.Event](t, bob).(type) {
+		case *client.Message:
+			return
+		case *client.GroupEvent:
+			if e.Change == client.MembersRemoved {
+				t.Fatal("the removal came first")
+			}
+		}
+	}
+}

@@ -71,7 +71,7 @@ func (c *Client) Report(ctx context.Context, r Report) (id string, err error) {
 
 // BanMember removes a user from a group, and keeps them out until an admin adds them or lifts the ban.
 func (c *Client) BanMember(ctx context.Context, group, user string) error {
-	err := c.groupCall(ctx, "ban member", http.MethodDelete, group, "/members/"+segment(user)+"?ban=true", nil, nil)
+	err := c.changeGroup(ctx, "ban member", http.MethodDelete, group, "/members/"+segment(user)+"?ban=true", nil, nil)
 	var change e2ee.MemberChange
 	if err == nil {
 		change.Removed = []string{user}

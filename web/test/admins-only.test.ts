@@ -42,5 +42,13 @@ test("where only admins may write, a member votes and deletes its own message", 
     await ben.groups.add(group, "ann");
     await ann.button("View votes").click();
     await ann.page.getByRole("dialog").getByText("Some earlier votes may be missing on this device.").waitFor();
+    await ann.page.keyboard.press("Escape");
+  });
+
+  await t.test("a removal does not overtake the admin's earlier message", async () => {
+    await ben.queue(group, "goodbye"); // it waits for a new sender key, because the members have changed
+    await ben.groups.remove(group, "ann");
+    await ann.page.getByText("You are not a member of this group.").waitFor();
+    await ann.message("goodbye").waitFor();
   });
 });

@@ -61,15 +61,20 @@ function codeOf(token: string): string {
 export class Groups {
   readonly #login: Login;
   readonly #cipher: CipherPort;
+  /** A change of the members or the settings would otherwise overtake the user's messages, and so change who gets them. */
+  readonly #awaitEarlier: (group: string) => Promise<void>;
 
-  constructor(login: Login, cipher: CipherPort) {
+  constructor(login: Login, cipher: CipherPort, awaitEarlier: (group: string) => Promise<void>) {
     this.#login = login;
     this.#cipher = cipher;
+    this.#awaitEarlier = awaitEarlier;
   }
 
   /** Makes the next message look the members up, without waiting for the group's event. The change may have happened even if its call failed. */
   async #changeMembers(group: string, method: string, tail: string, body?: unknown, change?: MemberChange): Promise<void> {
     const url = path(group) + tail;
+    await this.#awaitEarlier(group);
+    if (change?.removed?.includes(this.#login.user)) await this.#finishDeletions();
     let done: MemberChange | undefined;
     try {
       await this.#login.json(method, url, body);
@@ -100,6 +105,7 @@ export class Groups {
 
   /** Changes the given settings. An empty text clears one. Any member may set `encrypted`, if it changes nothing else. */
   async update(group: string, { name, description, icon, whoMaySend, whoMayAdd, pastVisible, data, encrypted }: Partial<GroupSettings> & { encrypted?: boolean }): Promise<Group> {
+    await this.#awaitEarlier(group);
     // A program may pass back a group that it has read, and `encrypted` cannot be set to false.
     const updated = groupOf<Group>(await this.#login.json("PATCH", path(group), { name, description, icon, whoMaySend, whoMayAdd, pastVisible, data, ...(encrypted && { encrypted }) }));
     if (encrypted) this.#changed(group);
@@ -112,6 +118,7 @@ export class Groups {
   }
 
   async delete(group: string): Promise<void> {
+    await this.#awaitEarlier(group);
     await this.#finishDeletions();
     await this.#login.json("DELETE", path(group));
   }
@@ -129,6 +136,7 @@ export class Groups {
   /** Adds up to 256 users with one event, and returns those who were refused. After an error some may be members; repeat the call. */
   async addMany(group: string, users: string[]): Promise<CreatedGroup["notAdded"]> {
     const url = `${path(group)}/members`;
+    await this.#awaitEarlier(group);
     let done: MemberChange | undefined;
     try {
       const { notAdded } = await this.#login.json<Pick<CreatedGroup, "notAdded">>("POST", url, { users });
@@ -145,7 +153,6 @@ export class Groups {
   }
 
   async remove(group: string, user: string): Promise<void> {
-    if (user === this.#login.user) await this.#finishDeletions();
     await this.#changeMembers(group, "DELETE", `/members/${userSegment(user)}`, undefined, { removed: [user] });
   }
 

@@ -2,10 +2,10 @@
 
 import { problemOf, RookeryError } from "./errors.js";
 import type { OutboxRecord } from "./outbox-record.js";
-import { heldByChats, type Unsent } from "./receivers.js";
+import { heldByChats, heldIds, type Unsent } from "./receivers.js";
 import { keys, listKeys, type Store } from "./store.js";
 import { sleep } from "./timer.js";
-import type { ConnectionState } from "./types.js";
+import type { ConnectionState, Outgoing } from "./types.js";
 
 const pollInterval = 50;
 /** A client that has been woken reconnects within this time, if its server is up. */
@@ -60,4 +60,21 @@ export async function finishWork(client: Wakeable & { recovery: { flush(options:
 /** The records of the pending list of client/internal/vault, under the prefix that `cipherKeys` gives. */
 async function hasUnsavedMessages(store: Store): Promise<boolean> {
   return (await listKeys(store, keys.cipher)).some((key) => /^e2ee\/[^/]+\/\d+\/m\/vault\/pending\//.test(key));
+}
+
+/** A message that is stuck must not keep an admin from banning someone. */
+const earlierWaitMs = 10_000;
+
+/** Waits for the results of the messages that the user has sent to a conversation so far. */
+export async function awaitEarlier(client: { readonly outbox: Outgoing[] }, to: string): Promise<void> {
+  // A held message moves to the outbox, so that is read last.
+  const unsent = async (): Promise<string[]> => [
+    ...((await heldIds.get(client)?.(to).catch(() => undefined)) ?? []),
+    ...client.outbox.filter(({ conversation }) => conversation === to).map(({ id }) => id),
+  ];
+  const earlier = new Set(await unsent());
+  const deadline = performance.now() + earlierWaitMs;
+  while (earlier.size > 0 && performance.now() < deadline && (await unsent()).some((id) => earlier.has(id))) {
+    await sleep(pollInterval);
+  }
 }

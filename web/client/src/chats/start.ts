@@ -1,5 +1,5 @@
 // Starts the model's work, and stores what arrives before the client acks it.
-import { receivers } from "../receivers.js";
+import { heldIds, receivers } from "../receivers.js";
 import type { StoredEvent } from "../types.js";
 import { noteRemovals, startExpiry } from "./deleting.js";
 import type { Model } from "./model.js";
@@ -29,6 +29,7 @@ export async function start(model: Model, onStored: OnStored): Promise<Started> 
   await model.refresh();
 
   const sender = new Sender(model);
+  heldIds.set(model.client, (chat) => sender.heldIds(chat));
   const sync = new Sync(model);
   receivers.delete(model.client); // the claim of openChats would refuse this handler too
   model.client.receiveBatch(async (events) => {
