@@ -12,8 +12,8 @@ import (
 )
 
 // detaches takes the disconnects of actors that are not active. A hundred thousand may come at once, and
-// none may be refused. Most need no rows (actor.Kind.Detach). The others take turns, so that
-// they leave the Loader to inputs for which a client waits.
+// none may be refused. Most need no rows (actor.Kind.Detach). The others take turns, so that they leave the loop
+// and the Loader to inputs for which a client waits. That includes cached actors, whose cache may lack a row.
 type detaches struct {
 	shard *Shard
 
@@ -33,12 +33,15 @@ func (d *detaches) take(id string, m *nodepb.Detach) (taken bool) {
 		d.queueUnlessRepeated(id, m)
 		return true
 	}
+	if m.GetAgain() && d.written[id] != 0 {
+		return true // the response to the first Detach is waiting for its batch
+	}
 
 	out, recordSuffices := d.stepWithoutCore(id, m)
 	switch {
 	case recordSuffices:
 		d.endFromRecord(id, m, out)
-	case d.needsLoader(id):
+	case d.shard.cfg.Loader != nil:
 		d.queueForLoader(id, m)
 	default:
 		return false
@@ -51,12 +54,6 @@ func (d *detaches) queueUnlessRepeated(id string, m *nodepb.Detach) {
 	if !m.GetAgain() {
 		d.waiting[id] = append(d.waiting[id], m)
 	}
-}
-
-func (d *detaches) needsLoader(id string) bool {
-	cfg := &d.shard.cfg
-	cached := cfg.Cache != nil && cfg.Cache.Has(cfg.Space.User(id))
-	return cfg.Loader != nil && !cached
 }
 
 func (d *detaches) queueForLoader(id string, m *nodepb.Detach) {
