@@ -191,7 +191,7 @@ func (g *Gateway) closeIfLeaving(s *session) bool {
 
 // Reattaching reports whether sessions have yet to attach to the new leaders of their shards.
 func (g *Gateway) Reattaching() bool {
-	return len(g.reattach.first)+len(g.reattach.later)+len(g.leaders.recent)+len(g.leaders.scans) > 0
+	return len(g.reattach.first)+len(g.reattach.later)+len(g.leaders.recent)+len(g.leaders.attachments.changes)+len(g.leaders.unreachable.changes) > 0
 }
 
 // Leaving returns how many sessions got GoAway and still have a send in flight. It is a

@@ -20,8 +20,8 @@ type leaderChanges struct {
 	covers int // how many of recent came before the pass began
 
 	// For the hibernated sessions. A scan for attachments takes as long as the sessions need to attach,
-	// which can be minutes. So watches have scans of their own.
-	scans, watchScans []scan
+	// which can be minutes. So watches and unreachable shards have scans of their own.
+	attachments, watches, unreachable leaderScan
 }
 
 type leaderChange struct {
@@ -30,17 +30,11 @@ type leaderChange struct {
 	at          int64 // see env.clock
 }
 
-// scan is one change's pass over the hibernated sessions.
-type scan struct {
-	leaderChange
-	next uint32 // record
-}
-
 // affectedCost is what a session that is detached or closed counts toward limits.HibernatedScan.
 const affectedCost = limits.HibernatedScan / limits.Resubscriptions
 
 // LeaderChanged restores the attachments and watches of the affected users, whose shards have a new
-// leader.
+// leader. Affected must give the same result for all users of a shard.
 func (g *Gateway) LeaderChanged(affected func(user string) bool) {
 	g.readClock()
 	g.handshake.window.leaderChanged(affected)
@@ -68,12 +62,12 @@ func (c *leaderChanges) add(next leaderChange) {
 
 	switch {
 	case c.g.table.hibernated.records.Len() == 0:
-	case next.unreachable: // it must not wait for sessions that cannot attach
-		c.scans = slices.Insert(c.scans, 0, scan{next, 1})
+	case next.unreachable:
+		c.unreachable.changes = append(c.unreachable.changes, next)
 	default:
-		c.scans = append(c.scans, scan{next, 1})
+		c.attachments.changes = append(c.attachments.changes, next)
 		if c.g.table.hibernated.watches.Len() > 0 {
-			c.watchScans = append(c.watchScans, scan{next, 1})
+			c.watches.changes = append(c.watches.changes, next)
 		}
 	}
 }
@@ -92,15 +86,14 @@ func (c *leaderChanges) catchUp(s *session) {
 
 // woke applies the scans that have not reached the record of a session that has just woken.
 func (c *leaderChanges) woke(s *session, record uint32) {
-	for _, p := range c.scans {
-		if record >= p.next {
-			c.apply(p.leaderChange, s)
-		}
+	for _, missed := range c.unreachable.missedBy(record) {
+		c.apply(missed, s)
 	}
-	for _, p := range c.watchScans {
-		if record >= p.next {
-			c.g.reattach.queueWatches(s, p.affected)
-		}
+	for _, missed := range c.attachments.missedBy(record) {
+		c.apply(missed, s)
+	}
+	for _, missed := range c.watches.missedBy(record) {
+		c.g.reattach.queueWatches(s, missed.affected)
 	}
 }
 
@@ -115,16 +108,18 @@ func (c *leaderChanges) apply(next leaderChange, s *session) {
 }
 
 // due reports whether advance has work to do at once.
-func (c *leaderChanges) due() bool { return len(c.recent) > 0 || c.canScan() || c.canScanWatches() }
+func (c *leaderChanges) due() bool {
+	return len(c.recent) > 0 || c.unreachable.pending() || c.canScan() || c.canScanWatches()
+}
 
 // canScan lets a scan wake sessions only as fast as they attach again, because
 // they take more memory awake and active clients should go first.
 func (c *leaderChanges) canScan() bool {
-	return len(c.scans) > 0 && (c.scans[0].unreachable || len(c.g.reattach.first) < limits.Resubscriptions)
+	return c.attachments.pending() && !c.unreachable.pending() && len(c.g.reattach.first) < limits.Resubscriptions
 }
 
 func (c *leaderChanges) canScanWatches() bool {
-	return len(c.watchScans) > 0 && len(c.g.reattach.toWatch) < limits.Resubscriptions
+	return c.watches.pending() && len(c.g.reattach.toWatch) < limits.Resubscriptions
 }
 
 // advance continues the passes for one round.
@@ -132,8 +127,9 @@ func (c *leaderChanges) advance() {
 	if c.due() {
 		c.readClock()
 		c.passAwake()
-		c.scanHibernated(&c.watchScans, c.canScanWatches, (*hibernatedSet).watchesAny)
-		c.scanHibernated(&c.scans, c.canScan, (*hibernatedSet).belongsToAny)
+		c.scanHibernated(&c.unreachable, c.unreachable.pending, (*hibernatedSet).belongsToAny)
+		c.scanHibernated(&c.watches, c.canScanWatches, (*hibernatedSet).watchesAny)
+		c.scanHibernated(&c.attachments, c.canScan, (*hibernatedSet).belongsToAny)
 	}
 }
 
@@ -151,19 +147,22 @@ func (c *leaderChanges) passAwake() {
 	}
 }
 
-// scanHibernated continues the first of the scans, and wakes the sessions that it concerns.
-func (c *leaderChanges) scanHibernated(scans *[]scan, mayGoOn func() bool, concerns func(*hibernatedSet, *hibernated, func(user string) bool) bool) {
+// scanHibernated continues a scan, and wakes the sessions that it concerns.
+func (c *leaderChanges) scanHibernated(q *leaderScan, mayGoOn func() bool, concerns func(*hibernatedSet, *hibernated, func(user string) bool) bool) {
 	set := c.g.table.hibernated
+	affected := func(user string) bool { return q.affects(user, c.g.rolls.shardOf) }
 	for left := limits.HibernatedScan; left > 0 && mayGoOn(); left-- {
-		p := &(*scans)[0]
-		if p.next > set.records.Last() {
-			pop(scans)
+		if q.covers == 0 {
+			q.beginPass()
+		}
+		if q.next > set.records.Last() {
+			q.endPass()
 			continue
 		}
-		if r := set.records.At(p.next); !r.free() && concerns(set, r, p.affected) {
+		if r := set.records.At(q.next); !r.free() && concerns(set, r, affected) {
 			c.g.table.find(r.conn) // which calls woke
 			left -= affectedCost - 1
 		}
-		p.next++
+		q.next++
 	}
 }

@@ -2,6 +2,7 @@ package session
 
 import (
 	"math/rand/v2"
+	"strconv"
 	"testing"
 
 	"github.com/rookery-im/rookery/internal/domain/frames"
@@ -134,5 +135,57 @@ func TestWatcherHearsOnceThatAUserIsOnline(t *testing.T) {
 		report(true)
 		report(false, offline)
 		report(true, online)
+	}
+}
+
+// A drain hands over its shards one by one. The work must not be their number times that of the sessions.
+func TestLeaderChangesShareAPass(t *testing.T) {
+	const many, shards, changes = 3 * limits.HibernatedScan, 1024, 40
+	g, looks, attached := hibernateMany(t, many), 0, map[string]int{}
+	shardOf := func(user string) uint32 {
+		n, _ := strconv.Atoi(user[1:])
+		return uint32(n % shards)
+	}
+	g.UseShards(func(user string) uint32 { looks++; return shardOf(user) })
+	g.users = tell(func(user string, msg nodepb.Input) error {
+		if m, ok := msg.(*nodepb.Attach); ok {
+			attached[user]++
+			g.Deliver(m.GetOrigin().GetConn(), &nodepb.Attached{Tag: m.GetTag()})
+		}
+		return nil
+	})
+
+	for shard := range uint32(changes) {
+		g.LeaderChanged(func(user string) bool { looks++; return shardOf(user) == shard })
+		if shard == 0 {
+			g.Flush() // the others come during the first pass
+		}
+	}
+	for g.Due() {
+		g.Flush()
+	}
+
+	if looks > changes*many/4 {
+		t.Errorf("%d changes have looked %d times at %d sessions", changes, looks, many)
+	}
+	if len(attached) != changes*many/shards {
+		t.Errorf("%d sessions attached again, want %d", len(attached), changes*many/shards)
+	}
+	for user, times := range attached {
+		if shardOf(user) >= changes || times != 1 {
+			t.Fatalf("%s attached %d times", user, times)
+		}
+	}
+}
+
+// A session that the pass has left behind must still learn of a change that waits for the next pass.
+func TestWakingSessionLearnsOfAWaitingLeaderChange(t *testing.T) {
+	g := hibernateMany(t, 2*limits.HibernatedScan)
+	g.users = silent{}
+	g.LeaderChanged(is("nobody"))
+	g.Flush()
+	g.LeaderChanged(is("u0"))
+	if s := g.table.find(1); s.attachState != detached {
+		t.Errorf("the session is %v", s.attachState)
 	}
 }

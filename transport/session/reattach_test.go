@@ -294,7 +294,7 @@ func TestResubscriptionsArePaced(t *testing.T) {
 		if n := len(g.table.awake); n-told > limits.Resubscriptions+1 {
 			t.Fatalf("%d are awake, and %d have attached", n, told)
 		}
-		if n := told - before; n > limits.Resubscriptions || n == 0 && g.Due() && len(g.leaders.scans) == 0 {
+		if n := told - before; n > limits.Resubscriptions || n == 0 && g.Due() && !g.leaders.attachments.pending() {
 			t.Fatalf("%d in one round", n)
 		}
 	}
