@@ -32,7 +32,7 @@ type Browsers struct {
 
 const (
 	// browsersMax fit into the generator's one event loop, together with the probes and the handshakes.
-	browsersMax   = 2_090_000
+	browsersMax   = 8_000_000
 	openChatEvery = 10 // sessions
 	// browserFlowsMax bounds the generator's memory. At the default rate, each sends once in 11 minutes.
 	browserFlowsMax = 200_000
@@ -63,7 +63,7 @@ func (*Browsers) Doc() string {
 
 // Flags of the scenario.
 func (b *Browsers) Flags(fs *flag.FlagSet) {
-	fs.IntVar(&b.Sessions, "sessions", 1_000_000, "sessions, one per user; from 100 to 2,090,000")
+	fs.IntVar(&b.Sessions, "sessions", 1_000_000, "sessions, one per user; from 100 to 8,000,000")
 	fs.IntVar(&b.Stay, "stay", 2000, "sessions that go on sending while the others leave; at most a fifth of all")
 	fs.Float64Var(&b.Rate, "rate", 300, "deliveries a second")
 	fs.DurationVar(&b.During, "during", time.Minute, "length of the phase of traffic")
@@ -364,7 +364,7 @@ func (b *Browsers) measureLeaving(ctx context.Context, w *World, r *report.Resul
 	f := r.Browsers
 	var began, gone time.Time
 	s := b.traffic("leaving", flowsOfStayers)
-	s.Overload, s.Most = true, browsersTimeout+b.Rest
+	s.Overload, s.Most = true, browsersTimeout*time.Duration(max(1, b.Sessions/1_000_000))+b.Rest
 	s.Begin = func(ctx context.Context) error {
 		began = time.Now()
 		err := w.cutInBatches(ctx, load.Cut{Span: load.Span{From: b.stayers(), To: b.Sessions}})

@@ -17,7 +17,7 @@ import (
 // Million connects as many real sessions as the machine holds, and then sends a message to each.
 //
 // It connects in steps of up to 19,000, each from a new worker process. If one process may not open enough
-// descriptors, the run adds gateways: 53 at a limit of 20,000. The run adds 2 million sessions at most, and stops
+// descriptors, the run adds gateways: 53 at a limit of 20,000. The run adds 2.4 million sessions at most, and stops
 // early, with a result, when time, memory, CPU or a limit of the kernel runs short, or when the cluster is
 // overloaded. It is aborted without a result when 90% of a resource is in use, or two minutes after --within.
 //
@@ -33,9 +33,9 @@ type Million struct {
 
 // Bounds of million.
 const (
-	millionMost = 2_000_000 // sessions; one node has connection ids for a few more
-	stepMost    = 19_000    // sessions of one step
-	stepsMost   = 128       // each has up to two processes, and a /16 of source addresses
+	millionMost = stepMost * stepsMost // sessions
+	stepMost    = 19_000               // sessions of one step
+	stepsMost   = 128                  // each has up to two processes, and a /16 of source addresses
 	stepTimeout = time.Minute
 	nodeSpare   = 1000 // descriptors that a node does not give to sessions
 	growShare   = 0.65 // of Within; the rest is for the messages

@@ -16,5 +16,5 @@ package simsock
 // DirVariable is the environment variable that tells a benchmark's node which directory to join.
 const DirVariable = "BENCH_SIMULATED_SOCKETS"
 
-// ClientsMax is the most clients of one network. Each needs two of the addresses in 127.128.0.0/9.
-const ClientsMax = 4_000_000
+// ClientsMax is the most clients of one network. Each needs an address in 127.128.0.0/9, and the rest are for clients that reconnect.
+const ClientsMax = 8_000_000

@@ -16,6 +16,7 @@ import (
 
 const (
 	firstAddress = 127<<24 | 128<<16 // of connection 0
+	addresses    = 1<<23 - 1         // from firstAddress on, without the broadcast address
 	firstFD      = 1 << 30           // of socket 0; above the kernel's highest descriptor
 	pollersMax   = 256               // in the life of a network
 	// spare connections keep Reserve from returning an address whose handshake is still under way.
@@ -62,7 +63,7 @@ func Create(dir string, clients int) (io.Closer, error) {
 	}
 	file := os.NewFile(uintptr(fd), memoryName)
 
-	connections := 2*clients + spare // a client may return before the server has closed its last socket
+	connections := min(2*clients+spare, addresses) // a client may return before the server has closed its last socket
 	err = errors.Join(
 		file.Truncate(int64(headerBytes)+2*int64(connections)*int64(mappedPerSocket)),
 		os.Symlink(fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), fd), filepath.Join(dir, memoryName)))

@@ -7,13 +7,13 @@ const MaxIndex = 1<<(indexBits-1) - 1
 const maxGeneration = 1<<generationBits - 1
 
 // restingSlots is how many slots must be freed after a slot before that is taken again.
-const restingSlots = 4096
+const restingSlots = 16_384
 
 // Slots hands out indices with generations, and takes them back. The zero
 // value is ready.
 //
 // A busy loop has more connections in a year than there are IDs, so the generations wrap around. An ID
-// recurs only after 8,192 times restingSlots connections. Those are 33 million, or hours at any rate.
+// recurs only after 2,048 times restingSlots connections. Those are 33 million, or hours at any rate.
 type Slots struct {
 	generations Pages[uint32] // of the slot's present or next holder; even: free
 	free        []uint32      // the oldest first

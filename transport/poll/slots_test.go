@@ -11,7 +11,7 @@ func TestSlotsNeverGiveAnIDTwice(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 1))
 	seen := map[ID]bool{}
 	var held []ID
-	for range 30_000 {
+	for range 8 * restingSlots {
 		if len(held) > 0 && rng.IntN(2) == 0 {
 			k := rng.IntN(len(held))
 			s.Give(held[k])
@@ -139,4 +139,14 @@ func random(rng *rand.Rand, most int) []byte {
 		b[i] = byte(rng.Uint32())
 	}
 	return b
+}
+
+// One loop must have IDs for five million connections, and each must keep its index and generation.
+func TestSlotsHoldFiveMillion(t *testing.T) {
+	var s Slots
+	for i := range uint32(5_000_000) {
+		if id, ok := s.Take(); !ok || id.Index() != i || id.Generation() != 1 || id>>IDBits != 0 {
+			t.Fatalf("connection %d has the ID %v (%t)", i, id, ok)
+		}
+	}
 }

@@ -176,8 +176,8 @@ const (
 const (
 	ConnIncarnationBits = 6 // distinguish successive incarnations of a node
 	ConnLoopBits        = 4
-	ConnGenerationBits  = 14 // 8,192 connections per index; then they repeat, see poll.Slots
-	ConnIndexBits       = 22 // 2,097,152 concurrent connections on epoll, and as many on the other backend
+	ConnGenerationBits  = 12 // 2,048 connections per index; then they repeat, see poll.Slots
+	ConnIndexBits       = 24 // 8,388,607 concurrent connections of a loop on epoll, and as many on the other backend
 )
 
 // Times.
