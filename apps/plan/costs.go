@@ -25,9 +25,12 @@ const (
 	// A delivery with its share of the visits and pushes, from `rookery bench peak` on three nodes.
 	peakMicros, peakWrittenBytes = 2384, 32211
 	// Memory in that run: of an empty node, and of the traffic for each delivery a second.
-	emptyNodeBytes, trafficMemoryBytes = 47856299, 2046363
-	// The CPU of a visit with TLS and of a heartbeat, from the cost phases of a smaller run.
-	visitMicros, heartbeatMicros = 4968, 74
+	emptyNodeBytes, trafficMemoryBytes = 47856299, 2121413
+	// The CPU of a visit with TLS, from the cost phases of a smaller run.
+	visitMicros = 4968
+	// The CPU of a heartbeat, from `rookery bench browsers`, and an estimate for the kernel's read and write, which its simulated sockets lack.
+	// A smaller run would mostly measure the wake-ups of an idle loop.
+	processHeartbeatMicros, kernelHeartbeatMicros = 14, 16
 	// The most memory of a session with TLS 1.3, from `rookery bench browsers`, and that of its socket, from `rookery bench idle`.
 	processSessionBytes, kernelSessionBytes = 2047, 2871
 	// What a waiting message takes on one replica, from `rookery bench waiting`. Its bytes in the log stand for its row.
@@ -36,19 +39,19 @@ const (
 	historyRowBytes, historyCPU = 200, 1.3
 	// What a user with 12 contacts and two groups takes in one replica's row cache, and the default of row-cache.
 	// `rookery bench peak` reports the sum over its users with chats as rowCacheBytes.
-	cachedUserBytes, rowCacheBytes = 10_000, 256 << 20
+	cachedUserBytes, rowCacheBytes = 10_000, 128 << 20
 )
 
 // costs are those of one delivery or session, summed over its three replicas.
 type costs struct {
 	delivery                // with its share of the visits
-	heartbeatMicros float64 // of a ping and its pong
+	heartbeatMicros float64 // of a ping and its pong, in the process
 	nodeBytes       float64 // memory of an empty node
 	trafficBytes    float64 // memory for each delivery a second, with garbage: active users, recent rows and the log
 	sessionBytes    float64 // in the process, with garbage
 	socketBytes     float64 // in the kernel
 	waitingBytes    float64 // memory of one replica for a message that waits, without garbage
-	cachedBytes     float64 // of a user in the row cache of one replica, without garbage
+	cachedBytes     float64 // of a user in the row cache of one replica
 	withHistory     bool    // the delivery includes history
 	warnings        []string
 	sources         []string
@@ -59,7 +62,7 @@ type delivery struct{ cpuMicros, writtenBytes float64 }
 
 func builtIn() costs {
 	return costs{
-		delivery: delivery{peakMicros, peakWrittenBytes}, nodeBytes: emptyNodeBytes, trafficBytes: trafficMemoryBytes, heartbeatMicros: heartbeatMicros,
+		delivery: delivery{peakMicros, peakWrittenBytes}, nodeBytes: emptyNodeBytes, trafficBytes: trafficMemoryBytes, heartbeatMicros: processHeartbeatMicros,
 		sessionBytes: processSessionBytes, socketBytes: kernelSessionBytes, waitingBytes: waitingMemoryBytes, cachedBytes: cachedUserBytes,
 		sources: []string{"built in: `rookery bench` peak, browsers, idle and waiting, on two virtual cores"},
 	}
@@ -89,8 +92,8 @@ type benchResult struct {
 	ServerCPUPerMillion, BytesWrittenPerMessage                   float64
 	BytesWrittenPerDelivery, DeliveriesPerSecond, VisitsPerSecond float64
 	Mixed                                                         struct{ DeliveryMicros float64 }
-	Costs                                                         struct{ VisitMicros, HeartbeatMicros float64 }
-	Browsers                                                      struct{ MostBytesPerSession float64 }
+	Costs                                                         struct{ VisitMicros float64 }
+	Browsers                                                      struct{ MostBytesPerSession, HeartbeatMicros float64 }
 
 	BytesPerSession, KernelBytesPerSession, WaitingBytesPerMessage  float64
 	Sessions, EmptyAnonymousBytes, MaxAnonymousBytes, RowCacheBytes float64
@@ -150,7 +153,7 @@ func compareResults(a, b benchResult) int {
 
 // trafficBytes returns the memory that the empty nodes, the sessions and the row caches do not explain, for each delivery a second.
 func (r benchResult) trafficBytes() float64 {
-	return (r.MaxAnonymousBytes - r.EmptyAnonymousBytes - r.Sessions*processSessionBytes - r.RowCacheBytes*garbage) / max(r.DeliveriesPerSecond, 1)
+	return (r.MaxAnonymousBytes - r.EmptyAnonymousBytes - r.Sessions*processSessionBytes - r.RowCacheBytes) / max(r.DeliveriesPerSecond, 1)
 }
 
 // givesMemory reports whether the run had --self, which sees the empty nodes, and three of them, which each hold everything once.
@@ -197,7 +200,7 @@ func (c *costs) take(r benchResult) {
 	case "idle":
 		c.sessionBytes, c.socketBytes = r.cost()*garbage, max(r.KernelBytesPerSession, 0)
 	case "browsers":
-		c.sessionBytes = r.cost()
+		c.sessionBytes, c.heartbeatMicros = r.cost(), cmp.Or(r.Browsers.HeartbeatMicros, c.heartbeatMicros)
 		if !r.TLS {
 			source += ", without TLS"
 		}
@@ -232,7 +235,6 @@ func (c *costs) setTraffic(r benchResult, d delivery, source string) string {
 
 	c.delivery = delivery{d.cpuMicros, cmp.Or(d.writtenBytes, c.writtenBytes)}
 	c.withHistory = r.Node.History
-	c.heartbeatMicros = cmp.Or(r.Costs.HeartbeatMicros, c.heartbeatMicros)
 	if r.givesMemory() {
 		c.nodeBytes, c.trafficBytes = r.EmptyAnonymousBytes/replicas, max(r.trafficBytes(), 0)
 	}

@@ -49,8 +49,8 @@ func TestBuiltInCostsAreThePublishedResults(t *testing.T) {
 
 	smaller := published(t, "plan-half").Costs
 	expect("visitMicros", visitMicros, smaller.VisitMicros)
-	expect("heartbeatMicros", heartbeatMicros, smaller.HeartbeatMicros)
 
+	expect("processHeartbeatMicros", processHeartbeatMicros, published(t, "browsers-tls").Browsers.HeartbeatMicros)
 	expect("processSessionBytes", processSessionBytes, published(t, "browsers-tls").Browsers.MostBytesPerSession)
 	expect("kernelSessionBytes", kernelSessionBytes, published(t, "idle-tls").KernelBytesPerSession)
 

@@ -78,7 +78,7 @@ func (r benchResult) doubts() (all []string) {
 	}
 
 	if r.Scenario == "browsers" && r.Sessions < fewestBrowsers {
-		all = append(all, fmt.Sprintf("its few sessions share the memory of the whole node, so the plan's is too high; repeat it with --sessions %d or more", fewestBrowsers))
+		all = append(all, fmt.Sprintf("its few sessions share the memory and the CPU of the whole node, so the plan's are too high; repeat it with --sessions %d or more", fewestBrowsers))
 	}
 
 	hasWarmUp := slices.ContainsFunc(r.Command, func(arg string) bool { return strings.Contains(arg, "-warm") })

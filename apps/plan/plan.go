@@ -5,7 +5,7 @@
 //
 // The mixed phase of `rookery bench peak` gives the CPU and the disk writes of a delivery, together
 // with its share of the visits and pushes. The bench also splits that CPU, but the parts are less
-// exact than their sum. `bench browsers` gives the memory of a session, `bench idle` that of its
+// exact than their sum. `bench browsers` gives the CPU of a heartbeat and the memory of a session, `bench idle` that of its
 // socket, and `bench waiting` that of a waiting message. The costs of a one-node run are scaled
 // to three replicas.
 //
@@ -26,7 +26,7 @@ const (
 	headroom  = 0.7
 	replicas  = 3
 	histories = 2 // that a direct message is in
-	// garbage is the factor on live memory: by default, Go collects when the heap has doubled.
+	// garbage is the factor on live memory: a node collects at the latest when its heap has doubled.
 	garbage = 2
 	// visitsPerDelivery is the ratio of `rookery bench peak`. In a visit, a phone connects, fetches and leaves.
 	visitsPerDelivery = 1.0 / 3
@@ -99,7 +99,7 @@ func (l load) waitingCopies() float64 {
 // cores returns those that all servers together keep busy at the peak.
 func (c costs) cores(l load) float64 {
 	heartbeats := l.sessions() / heartbeat.Seconds()
-	return (l.peak*c.cpuMicros + heartbeats*c.heartbeatMicros) / 1e6
+	return (l.peak*c.cpuMicros + heartbeats*(c.heartbeatMicros+kernelHeartbeatMicros)) / 1e6
 }
 
 // memory returns the bytes of all servers together, with the fixed memory of as many as they fill.
@@ -110,8 +110,8 @@ func (c costs) memory(l load) float64 {
 		return shared + each*float64(max(replicas, servers(shared, room)))
 	}
 
-	// The row caches hold all users, or else each node's is full.
-	return min(withNodes(ofLoad+l.users*replicas*c.cachedBytes*garbage, c.nodeBytes), withNodes(ofLoad, c.nodeBytes+rowCacheBytes*garbage))
+	// The row caches hold all users, or else each node's is full. They need no room for garbage, because the collector does not scan them.
+	return min(withNodes(ofLoad+l.users*replicas*c.cachedBytes, c.nodeBytes), withNodes(ofLoad, c.nodeBytes+rowCacheBytes))
 }
 
 func compute(l load, c costs) Result {

@@ -152,9 +152,11 @@ func TestCostsOfABenchmark(t *testing.T) {
 	}
 }
 
+// A heartbeat costs what a run of browsers has measured, plus the kernel's part. The few heartbeats of peak would overstate it.
 func TestSilentConnectionsCostHeartbeats(t *testing.T) {
-	path := resultFile(t, "peak", `{"scenario":"peak","mixed":{"deliveryMicros":300},"costs":{"heartbeatMicros":9.5}}`)
-	if cpu := run(t, "--bench", path, "--users", "30M", "--peak", "1").Measured.Resources[0]; cpu.Need != 10 {
+	peak := resultFile(t, "peak", `{"scenario":"peak","mixed":{"deliveryMicros":300},"costs":{"heartbeatMicros":74}}`)
+	browsers := resultFile(t, "browsers", `{"scenario":"browsers","browsers":{"mostBytesPerSession":1000,"heartbeatMicros":9.5}}`)
+	if cpu := run(t, "--bench", peak, "--bench", browsers, "--users", "30M", "--peak", "1").Measured.Resources[0]; cpu.Need != 10+kernelHeartbeatMicros {
 		t.Errorf("a million heartbeats a second need %+v", cpu)
 	}
 }
@@ -171,7 +173,7 @@ func TestMemoryIsComplete(t *testing.T) {
 	}
 
 	// The sessions take 1 GB, three replicas of a million messages 3 GB, the traffic 0.4 GB, and each node 1 GB besides its full row cache.
-	const node = 1e9 + 2*rowCacheBytes
+	const node = 1e9 + rowCacheBytes
 	for memory, want := range map[string]Resource{"100GB": {"memory", 4.4e9 + 3*node, "B", 1}, "3GB": {"memory", 4.4e9 + 8*node, "B", 8}} {
 		if got := run(t, append(args, "--server-memory", memory)...).Measured.Resources[2]; got != want {
 			t.Errorf("with %s: got %+v, want %+v", memory, got, want)
