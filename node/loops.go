@@ -25,7 +25,7 @@ func loopCount(c *settings.Config) int {
 	if c.Loops > 0 {
 		return c.Loops
 	}
-	return min(max(1, runtime.GOMAXPROCS(0)/2), defaultLoopsMax)
+	return memoryOf(c).count(minLoopMemory, min(runtime.GOMAXPROCS(0)/2, defaultLoopsMax))
 }
 
 // makeLoops creates the loops, without their parts.

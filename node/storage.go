@@ -33,17 +33,26 @@ func (n *Node) openStorage() error {
 	if err := store.CheckSpaceToOpen(stores...); errors.Is(err, store.ErrNoSpace) { // each store checks only its own need
 		return err
 	}
-	// Open them in parallel, because each reads and checks all its files.
-	errs := make([]error, 2*len(n.shardLoops))
+
+	// Open them in parallel, as far as the memory allows, because each reads and checks all its files.
+	loops, memory := len(n.shardLoops), memoryOf(&n.cfg)
+	errs := make([]error, 2*loops)
+	turns := make(chan struct{}, memory.count(openingMemory, 2*loops))
 	var opening sync.WaitGroup
+	inTurn := func(open func()) {
+		turns <- struct{}{}
+		opening.Go(func() { open(); <-turns })
+	}
 	for i, l := range n.shardLoops {
-		opening.Go(func() {
-			l.log, errs[2*i] = raftlog.Open(raftlog.Config{Dir: n.dir.LogOf(i), Missing: missing, HoldBytes: n.logHoldBytes, Metrics: logMetrics.Share(), Logger: l.logger("raftlog")})
+		inTurn(func() {
+			l.log, errs[2*i] = raftlog.Open(raftlog.Config{
+				Dir: n.dir.LogOf(i), Missing: missing, TailBytes: memory.logTailBytes(loops), HoldBytes: n.logHoldBytes, Metrics: logMetrics.Share(), Logger: l.logger("raftlog"),
+			})
 		})
-		opening.Go(func() {
+		inTurn(func() {
 			l.store, errs[2*i+1] = store.Open(store.Config{
-				Dir: n.dir.StoreOf(i), Presence: presence, Split: mailbox.Part, Reserve: n.cfg.DiskReserve, CacheBytes: int(n.cfg.RowCache) / len(n.shardLoops),
-				KeyMayStay: keyMayStay, SeldomRead: history.SeldomRead,
+				Dir: n.dir.StoreOf(i), Presence: presence, Split: mailbox.Part, Reserve: n.cfg.DiskReserve, CacheBytes: int(n.cfg.RowCache) / loops,
+				KeyMayStay: keyMayStay, SeldomRead: history.SeldomRead, SmallMemTables: memory.isScarceFor(loops),
 				ReleaseSpace: n.shardLoops.releaseSpace, Stop: n.fail, Metrics: storeMetrics.Share(), Logger: l.logger("store"),
 			})
 		})

@@ -137,7 +137,7 @@ func (t *actorTable) runWaiting(a *activation) {
 // activate creates the activation of an actor. First is the input that needs it.
 func (t *actorTable) activate(id string, first actor.Input) *activation {
 	s := t.shard
-	if t.active() >= s.cfg.Live {
+	if t.active() >= s.cfg.Live() {
 		t.evictOne()
 	}
 	n := t.records.Find(id)

@@ -188,3 +188,87 @@ func TestEmptyFirstPageNeedsNoRound(t *testing.T) {
 	w.tell("bob", &nodepb.Pull{Origin: &nodepb.Origin{User: "bob", Conn: 21, Device: 1, Session: 1<<32 | 2}, MaxEntries: 100, MaxBytes: 1 << 20})
 	w.expect("7 < presence of bob: online true")
 }
+
+// A gateway repeats a Detach whose response is late, which it is when a million clients leave at once.
+// Loading each user for that would make the responses later still.
+func TestRepeatedDisconnectLoadsNobodyBeforeItsResponse(t *testing.T) {
+	w := newPhones(t)
+	bob := w.connect("bob", 20)
+	w.message("bob")
+	w.do("bob", &nodepb.Ack{Origin: bob, Seq: 1})
+	w.hibernate()
+
+	w.do("bob", &nodepb.Detach{Origin: bob, Acked: 1})
+	w.do("bob", &nodepb.Detach{Origin: bob, Acked: 1, Again: true})
+	w.after(time.Second)
+	w.expect("-- shard 1: committed *storepb.Mutation_Row\n20 < *nodepb.Detached")
+	if w.loads != 0 {
+		t.Errorf("%d loads", w.loads)
+	}
+
+	w.do("bob", &nodepb.Detach{Origin: bob, Acked: 1, Again: true}) // the response was lost
+	w.after(time.Second)
+	if !strings.Contains(w.trace.String(), "20 < *nodepb.Detached") {
+		t.Errorf("a later repetition got no response:\n%s", w.trace.String())
+	}
+}
+
+// A user whose rows are only partly cached needs the Loader too. Users who stay connected must not wait behind all of them.
+func TestDisconnectsOfCachedUsersTakeTurnsToo(t *testing.T) {
+	w := newPhones(t)
+	var sessions []*nodepb.Origin
+	for i := range 3 * limits.DetachLoads {
+		id := fmt.Sprintf("u%d.", i)
+		sessions = append(sessions, w.connect(id, uint64(20+i)))
+		w.message(id)
+	}
+	w.hibernate()
+	w.useCache(&w.shard.cfg, func([]byte, bool) bool { return false })
+
+	for _, o := range sessions {
+		w.tell(o.GetUser(), &nodepb.Detach{Origin: o, Acked: 1, Again: true})
+	}
+	if len(w.loader.reads) != limits.DetachLoads {
+		t.Errorf("%d reads wait", len(w.loader.reads))
+	}
+	w.after(time.Second)
+	if n := strings.Count(w.trace.String(), "< *nodepb.Detached"); n != len(sessions) {
+		t.Errorf("%d of %d got a response", n, len(sessions))
+	}
+}
+
+// The first scan for deadlines would load every connected user a second time. Later scans must load
+// them, because a deadline may have come within the horizon.
+func TestFirstDeadlineScanSkipsConnectedUsers(t *testing.T) {
+	w := newPhones(t)
+	w.connect("bob", 20)
+	w.link("offline")
+	w.hibernate()
+	loadsOfAScan := func() int {
+		for w.loads = 0; w.shard.Sweep(100); {
+			w.settle()
+		}
+		return w.loads
+	}
+
+	if loads := loadsOfAScan(); loads != 1 {
+		t.Errorf("the first scan has loaded %d users, want only the one who is offline", loads)
+	}
+	w.now += uint64(w.shard.cfg.SweepEvery.Milliseconds())
+	if loads := loadsOfAScan(); loads != 2 {
+		t.Errorf("the second scan has loaded %d of 2 users", loads)
+	}
+}
+
+// Only a loaded user keeps typing and signals for a device that is between two long polls.
+func TestPollingUserStaysActiveUntilItsNextPoll(t *testing.T) {
+	w := newPhones(t)
+	w.link("bob")
+	w.do("bob", &nodepb.Ask{User: "bob", Request: 99, Device: 1, Body: &nodepb.Ask_List{List: &nodepb.List{Ephemeral: true}}})
+	if w.after(limits.PolledEphemeralFor - time.Second); w.shard.actors.find("bob") == nil {
+		t.Error("the user has hibernated before the next poll was due")
+	}
+	if w.after(2 * time.Second); w.shard.actors.find("bob") != nil {
+		t.Error("the user is still active")
+	}
+}

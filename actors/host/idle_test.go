@@ -15,7 +15,7 @@ import (
 )
 
 // Actors of nonexistent users are evicted early. Otherwise each made-up name would hold memory for
-// a minute.
+// DefaultIdle.
 func TestEmptyActorsLeaveEarly(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)
@@ -50,7 +50,7 @@ func TestBriefInputsHibernateEarly(t *testing.T) {
 	s.is("3 live, 3 rows, 0 attachments, 3 timers")
 	w.after(300 * time.Millisecond)
 	s.is("1 live, 2 rows, 1 attachments, 1 timers")
-	w.after(57 * time.Second)
+	w.after(DefaultIdle - 2*time.Second)
 	s.is("1 live, 2 rows, 1 attachments, 1 timers")
 	w.after(2 * time.Second)
 	s.is("0 live, 1 rows, 1 attachments, 0 timers")

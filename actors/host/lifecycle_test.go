@@ -38,11 +38,11 @@ func TestHibernation(t *testing.T) {
 	w.settle()
 	w.trace.Reset()
 	s.is("2 live, 2 rows, 0 attachments, 2 timers")
-	w.after(40 * time.Second)
+	w.after(DefaultIdle * 2 / 3)
 	w.tell("bob", &nodepb.Ask{Request: 1})
-	w.after(40 * time.Second)
+	w.after(DefaultIdle * 2 / 3)
 	s.is("1 live, 1 rows, 0 attachments, 1 timers")
-	w.after(30 * time.Second)
+	w.after(DefaultIdle / 2)
 	s.is("0 live, 1 rows, 1 attachments, 0 timers")
 	if n := registered(w.system); n != 0 {
 		t.Errorf("%d actors are registered with protoactor", n)
@@ -312,7 +312,7 @@ func TestLiveActorsAreBounded(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)
 	s := w.shards[1]
-	s.cfg.Live = 10
+	s.cfg.Live = func() int { return 10 }
 	for i := range 100 {
 		w.tell(fmt.Sprint("nobody", i, "x"), &nodepb.Ask{Request: 1})
 		w.settle()

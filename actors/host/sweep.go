@@ -2,6 +2,7 @@ package host
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/rookery-im/rookery/actors/actor"
@@ -24,6 +25,7 @@ type sweeper struct {
 	history actor.Retention // Config.History as the sweeper last saw it
 	lag     uint64          // Config.Lag as the sweeper last saw it
 	all     bool            // the pass also visits actors that have a timer
+	first   bool            // it is the first pass of the term
 }
 
 // swept is an actor whose deadline is looked up.
@@ -49,6 +51,7 @@ func (s *Shard) Sweep(actors int) (more bool) {
 		w.history, w.lag = history, lag
 	}
 	if !w.busy && (w.began == 0 || now >= w.began+millis.Of(s.cfg.SweepEvery)) {
+		w.first = w.began == 0
 		w.busy, w.after, w.began = true, "", now
 	}
 	if after := w.after; w.busy && !w.reading {
@@ -83,7 +86,9 @@ func (w *sweeper) visit(ids []string, more bool) {
 				t.arm(a)
 			}
 		} else if w.all || t.records.At(n).Timer == 0 {
-			list = append(list, swept{id: id, attachments: t.records.Attached(n, nil)})
+			if attachments := t.records.Attached(n, nil); !w.isKnownToHaveNoDeadline(attachments) {
+				list = append(list, swept{id: id, attachments: attachments})
+			}
 		}
 	}
 	history, lag := w.history, w.lag
@@ -102,6 +107,12 @@ func (w *sweeper) visit(ids []string, more bool) {
 			}
 		}
 	})
+}
+
+// isKnownToHaveNoDeadline reports whether this pass can skip a hibernated actor that has no timer. Only a loaded core marks an attachment as
+// caught up. So the actor has hibernated in this term, with no deadline before the horizon, and the second pass is early enough.
+func (w *sweeper) isKnownToHaveNoDeadline(attachments []actor.Attachment) bool {
+	return w.first && !w.all && slices.ContainsFunc(attachments, func(a actor.Attachment) bool { return a.CaughtUp })
 }
 
 func (w *sweeper) sleepsPast(record uint32, deadline uint64) bool {

@@ -6,6 +6,7 @@ import (
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/host/internal/millis"
 	"github.com/rookery-im/rookery/actors/host/internal/wheel"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
 const (
@@ -17,7 +18,7 @@ const (
 	// briefIdle replaces Config.Idle for an actor that is empty or has had only
 	// Brief inputs. Most of those get no input for hours, and each takes some
 	// kilobytes. A reconnect storm, a bulk import or a client that invents names
-	// would otherwise fill the memory with a minute's worth of them.
+	// would otherwise fill the memory with them.
 	briefIdle = time.Second
 )
 
@@ -27,6 +28,7 @@ type usage struct {
 	timerAt   uint64 // when its timer fires; 0 if that is not known
 	chatting  bool   // it has had an input that is not Brief
 	cached    bool   // the cache had rows of the actor at its activation
+	polled    bool   // a long poll has asked for typing and signals, which only the core keeps until the next poll
 }
 
 func (t *actorTable) fireTimers(now uint64) {
@@ -115,6 +117,9 @@ func (a *activation) idleTime() uint64 {
 	idle := a.shard.cfg.Idle
 	if a.brief() {
 		idle = min(idle, briefIdle)
+	}
+	if a.usage.polled {
+		idle = max(idle, limits.PolledEphemeralFor)
 	}
 	return millis.Of(idle)
 }

@@ -174,7 +174,7 @@ func TestMemoryIsComplete(t *testing.T) {
 
 	// The sessions take 1 GB, three replicas of a million messages 3 GB, the traffic 0.4 GB, and each node 1 GB besides its full row cache.
 	const node = 1e9 + rowCacheBytes
-	for memory, want := range map[string]Resource{"100GB": {"memory", 4.4e9 + 3*node, "B", 1}, "3GB": {"memory", 4.4e9 + 8*node, "B", 8}} {
+	for memory, want := range map[string]Resource{"100GB": {"memory", 4.4e9 + 3*node, "B", 1}, "3GB": {"memory", 4.4e9 + 5*node, "B", 5}} {
 		if got := run(t, append(args, "--server-memory", memory)...).Measured.Resources[2]; got != want {
 			t.Errorf("with %s: got %+v, want %+v", memory, got, want)
 		}

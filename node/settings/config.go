@@ -77,8 +77,11 @@ type Node struct {
 	Place ClusterConfig
 	// Bootstrap configures how the cluster forms and replaces members by itself.
 	Bootstrap BootstrapConfig
-	// Loops is the number of event loops. 0 chooses it from the number of cores.
+	// Loops is the number of event loops. 0 chooses it from the number of cores and from Memory.
 	Loops int
+	// Memory is how many bytes the node has, if the program knows that. The node sizes its loops, their
+	// storage buffers and its active actors to fit. `rookery serve` reads it from the system.
+	Memory int64
 	// Shards is the shard count of a new cluster.
 	Shards     uint32
 	TokenLife  time.Duration
@@ -218,6 +221,9 @@ func (c Config) validate(errs ...error) error {
 	}
 
 	check(c.Data != "", "data", "a directory is needed")
+	if c.Memory < 0 {
+		errs = append(errs, fmt.Errorf("Config.Memory: %d is negative", c.Memory))
+	}
 	check(c.Listen != "", "listen", "an address is needed")
 	check(c.Admin != "", "admin", "an address or a socket file is needed")
 	check((c.TLSCert == "") == (c.TLSKey == ""), "tls-cert,tls-key", "set both or neither")

@@ -1,12 +1,13 @@
 package settings
 
 // roomyMemory is the memory for which the defaults are made. At their bounds, the caches and
-// buffers take about 40% of it.
+// buffers take about a third of it.
 const roomyMemory = 2 << 30
 
-// FitMemory lowers the defaults of the caches and buffers in proportion to a smaller memory limit.
-// It changes no value that was given.
+// FitMemory tells the node its memory limit. Below roomyMemory, it also lowers the defaults of the caches
+// and buffers in proportion. It changes no value that was given.
 func (e *Effective) FitMemory(limit int64) {
+	e.Config.Memory = limit
 	if limit >= roomyMemory {
 		return
 	}

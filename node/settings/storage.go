@@ -22,7 +22,7 @@ func storageRows() []Setting {
 		Name: "shards", Scope: Service, Doc: "Number of shards of a new cluster. To change it later, restore a backup with --shards (see docs/reference/backups.md)",
 		kind: scalar(func(c *Config) *uint32 { return &c.Shards }, within(number[uint32](), 1, MaxShards)), byDefault: 64, zero: isRefused, isStrict: true,
 	}, {
-		Name: "loops", Scope: Machine, Doc: "Number of event loops. 0 means one for every two cores, up to 8. How many of them own shards is fixed when the data directory is created (see docs/operators/capacity.md)",
+		Name: "loops", Scope: Machine, Doc: "Number of event loops. 0 means one for every two cores and 256 MiB of memory, up to 8. How many of them own shards is fixed when the data directory is created (see docs/operators/capacity.md)",
 		kind: scalar(func(c *Config) *int { return &c.Loops }, within(number[int](), 0, limits.Loops)), isStrict: true,
 	}, {
 		Name: "time-to-live", Scope: Service, Doc: "How long a message waits for delivery, and how long a device may stay offline",

@@ -55,6 +55,8 @@ type Config struct {
 
 	MemTableBytes int64 // of each of Badger's memtables; default 32 MiB
 	CacheBytes    int   // of the Cache; DefaultCacheBytes
+	// SmallMemTables saves memory at the cost of more compactions. It may differ from one Open to the next.
+	SmallMemTables bool
 
 	freeBytes func(dir string) (int64, error) // the function of that name, but in tests
 }
@@ -63,7 +65,7 @@ type Config struct {
 const DefaultReserve = 256 * mib
 
 // DefaultCacheBytes is the default of Config.CacheBytes.
-const DefaultCacheBytes = 256 * mib
+const DefaultCacheBytes = 128 * mib
 
 const (
 	mib = 1 << 20
@@ -134,10 +136,11 @@ func (c Config) maxValue() int { return int(min(c.MemTableBytes/8, valueThreshol
 func (c Config) badger() badger.Options {
 	o := badger.DefaultOptions(c.Dir)
 	o.Logger = badgerLog{log: c.Logger, m: c.Metrics}
-	o.MemTableSize = c.MemTableBytes
+	o.MemTableSize = c.memTableSize()
 	o.NumMemtables = memTables
 	// Tables double with each level below the base, and a compaction builds several in memory.
 	// This took a fifth off the peak of memory while a store grew to 1 GB.
+	// SmallMemTables does not change the size, so that the base level stays the same.
 	o.BaseLevelSize = max(o.BaseLevelSize, 2*c.MemTableBytes)
 	o.NumCompactors = compactors
 	o.ValueLogFileSize = mib // the minimum; it stays empty

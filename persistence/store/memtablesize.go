@@ -1,0 +1,27 @@
+package store
+
+import (
+	"os"
+	"slices"
+)
+
+// smallMemTableBytes is the least size at which a row of the largest size still fits a transaction; see maxValue.
+const smallMemTableBytes = 8 * mib
+
+// memTableSize is the size of the memtables that the store writes.
+func (c Config) memTableSize() int64 {
+	if c.SmallMemTables {
+		return min(c.MemTableBytes, smallMemTableBytes)
+	}
+	return c.MemTableBytes
+}
+
+// logsMayOverflow reports whether a crash may have left a log of a larger memtable than the store now uses.
+// Badger replays each log into one memtable, and ends the process if that overflows. It creates a log with
+// twice the size of the memtable, and truncates the log during a replay.
+func (c Config) logsMayOverflow(logs []string) bool {
+	return c.memTableSize() < c.MemTableBytes && slices.ContainsFunc(logs, func(path string) bool {
+		info, err := os.Stat(path)
+		return err != nil || info.Size() != 2*c.memTableSize()
+	})
+}
