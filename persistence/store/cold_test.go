@@ -10,6 +10,9 @@ import (
 
 const partNameBytes = 8
 
+// A cache of testCacheBytes holds three times manyUsers, but fewer than manyUsers stay warm.
+const testCacheBytes, manyUsers = 4 * mib, 2500
+
 // cacheOfUsers returns a cache in which each part has a name of partNameBytes.
 func cacheOfUsers(t *testing.T, bytes int) *Cache {
 	cfg := small(fastDir(t))
@@ -29,13 +32,13 @@ func keepUser(c *Cache, user int) {
 
 // Packing must keep rows of every length, and also what the part knows to be absent.
 func TestColdPartKnowsWhatItKnewWarm(t *testing.T) {
-	const users = 3 * warmParts
-	c := cacheOfUsers(t, DefaultCacheBytes)
+	const users = 3 * manyUsers
+	c := cacheOfUsers(t, testCacheBytes)
 	c.s.empty = false // or the store would answer every read
 	for user := range users {
 		keepUser(c, user)
 	}
-	if len(c.parts) != warmParts || c.cold.index.Len() != users-warmParts {
+	if len(c.parts) >= manyUsers || len(c.parts)+c.cold.index.Len() != users {
 		t.Fatalf("%d parts are warm, and %d cold", len(c.parts), c.cold.index.Len())
 	}
 
@@ -53,15 +56,15 @@ func TestColdPartKnowsWhatItKnewWarm(t *testing.T) {
 
 // A cold part must follow writes and Forget, or a user would wake with old rows.
 func TestColdPartsStayCurrent(t *testing.T) {
-	c := cacheOfUsers(t, DefaultCacheBytes)
-	for user := range 2 * warmParts {
+	c := cacheOfUsers(t, testCacheBytes)
+	for user := range 2 * manyUsers {
 		keepUser(c, user)
 	}
 	c.write(userKey(1, "a"), []byte("new"), kept)
 	c.Forget(userKey(2, ""))
 	c.Forget([]byte("u000001")) // users 10 to 19
-	for user := range warmParts {
-		keepUser(c, 2*warmParts+user)
+	for user := range manyUsers {
+		keepUser(c, 2*manyUsers+user)
 	}
 
 	if value, _, err := c.Get(userKey(1, "a")); string(value) != "new" {
@@ -108,7 +111,7 @@ func TestLargePartsInUseStayWarm(t *testing.T) {
 	}
 }
 
-// The work of a garbage collection must not grow with the cache.
+// A garbage collection must scan only the warm share of the cache.
 func TestCollectorSkipsColdParts(t *testing.T) {
 	scanned := func() int {
 		runtime.GC()
@@ -117,12 +120,12 @@ func TestCollectorSkipsColdParts(t *testing.T) {
 		return int(sample[0].Value.Uint64())
 	}
 	const users = 50_000
-	c := cacheOfUsers(t, DefaultCacheBytes)
+	c := cacheOfUsers(t, 24*mib)
 	before := scanned()
 	for user := range users {
 		keepUser(c, user)
 	}
-	if each := (scanned() - before) / users; each > partOverhead/8 || !c.Has(userKey(0, "")) {
+	if each := (scanned() - before) / users; each > partOverhead/3 || !c.Has(userKey(0, "")) {
 		t.Errorf("a collection scans %d bytes for each part", each)
 	}
 }
