@@ -27,6 +27,7 @@ import (
 
 func TestMain(m *testing.M) {
 	cheaphash.Enable()
+	raftLogOf = slowableLogOf
 
 	// A memberlist probe runs until its own timeout after Close.
 	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("github.com/hashicorp/memberlist.(*Memberlist).probeNode"))

@@ -33,5 +33,8 @@ func (l *loop) storage() (shard.Log, shard.Store, shard.Rows) {
 	if l.store == nil {
 		return shard.NoStorage{}, shard.NoStorage{}, nil
 	}
-	return shard.SegmentLog{Log: l.log}, storeAdapter{l.store}, metaKeeper{rowsAdapter{l.store}, &l.arrivedMeta}
+	return raftLogOf(l), storeAdapter{l.store}, metaKeeper{rowsAdapter{l.store}, &l.arrivedMeta}
 }
+
+// raftLogOf is a variable so that tests can slow the log's syncs down.
+var raftLogOf = func(l *loop) shard.Log { return shard.SegmentLog{Log: l.log} }

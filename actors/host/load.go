@@ -149,7 +149,9 @@ func (a *activation) prefetch(in actor.Input) bool {
 func (a *activation) await(work func(Reader), then func()) {
 	s := a.shard
 	a.state = loading
+	s.cfg.SlowSends.BeginLoad(s.cfg.Shard, a.id)
 	s.cfg.Loader.Read(s.prefix, true, work, func() {
+		s.cfg.SlowSends.EndLoad(s.cfg.Shard, a.id)
 		if a.state != loading {
 			return
 		}

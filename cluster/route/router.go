@@ -405,6 +405,14 @@ func (x *Router) Leader(shard uint32) (node uint16, term uint64, ok bool) {
 	return x.directory.Leader(shard, x.cfg.Now())
 }
 
+// LastLeader returns the node that leads the shard or led it last, or 0.
+func (x *Router) LastLeader(shard uint32) uint16 {
+	if node, _, ok := x.Leader(shard); ok {
+		return node
+	}
+	return x.directory.LastOrExited(shard)
+}
+
 // Suspect reports whether a connection is on another node that has sent no heartbeat
 // for SuspectAfter.
 func (x *Router) Suspect(conn Conn) bool {

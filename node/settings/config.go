@@ -130,6 +130,8 @@ type Node struct {
 	BeforeSend webhooks.BeforeSendConfig
 	// IdleActor is how long a user's actor stays in memory without input.
 	IdleActor time.Duration
+	// SlowSend is the time above which a send is logged as slow.
+	SlowSend time.Duration
 	// InviteLife is how long an invitation is valid.
 	InviteLife time.Duration
 	// PasswordWorkers is how many passwords are hashed at once.

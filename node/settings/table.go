@@ -3,8 +3,10 @@ package settings
 import (
 	"log/slog"
 	"sync"
+	"time"
 
 	"github.com/rookery-im/rookery/cluster/control/service"
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	"github.com/rookery-im/rookery/transport/admin"
 )
 
@@ -97,6 +99,9 @@ func loggingRows() []Setting {
 	}, {
 		Name: "log-format", Scope: Machine, Doc: "Format of the log on standard error",
 		kind: choice(func(c *Config) *string { return &c.LogFormat }, "text", "json"), byDefault: "text",
+	}, {
+		Name: "slow-send", Scope: Machine, Doc: "Threshold above which a send is logged as `slow sends`, with the cause of its delay (see docs/reference/slow-sends.md)",
+		kind: scalar(func(c *Config) *time.Duration { return &c.SlowSend }, within(duration(), time.Millisecond, time.Hour)), byDefault: limits.SlowSend, zero: isDefault, isLive: true,
 	}}
 }
 

@@ -80,7 +80,7 @@ func New(cfg Config) (*API, error) {
 	}
 	a.messages = &messages.API{
 		Polls: make(chan struct{}, cfg.Waiting.polls()), Streams: cfg.Waiting.Streams, Metrics: cfg.Metrics.polls,
-		Tell: cfg.Tell, Typings: l.typings, Signals: l.signals, Overload: cfg.Overload,
+		Tell: cfg.Tell, Typings: l.typings, Signals: l.signals, Overload: cfg.Overload, SlowSends: cfg.SlowSends,
 	}
 	a.groups = &groups.API{MaxMembers: func() int { return live().GroupMembers }, HoldPicture: a.media.HoldPicture}
 	a.vault = &vault.API{Files: cfg.Media.Service, MaxBytes: func() int64 { return live().Media.VaultBytes }}

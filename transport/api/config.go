@@ -11,6 +11,7 @@ import (
 	"github.com/rookery-im/rookery/internal/domain/limits"
 	"github.com/rookery-im/rookery/internal/domain/observe"
 	"github.com/rookery-im/rookery/internal/domain/overload"
+	"github.com/rookery-im/rookery/internal/domain/slowsend"
 	"github.com/rookery-im/rookery/moderation"
 	"github.com/rookery-im/rookery/moderation/review"
 	"github.com/rookery-im/rookery/moderation/rules"
@@ -128,6 +129,8 @@ type Config struct {
 	Overload *overload.Limiter
 	// Tracer is told of refused sends and written messages. Optional.
 	Tracer *observe.Tracer
+	// SlowSends is told of slow sends. Optional.
+	SlowSends *slowsend.Recorder
 	// Hook judges the messages and status posts of users. Optional.
 	Hook review.Hook
 	// Concurrent requests served at once; 512 if zero. Past it they are

@@ -75,6 +75,7 @@ func (g *Gateway) markClosing(s *session) {
 		g.leavers--
 	}
 	s.dropCheck()
+	g.noteUnanswered(s)
 	g.finalAcks.keep(s) // the device may reconnect before this connection has ended
 	s.state = closing
 }

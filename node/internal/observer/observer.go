@@ -18,6 +18,7 @@ import (
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/internal/domain/limits"
 	"github.com/rookery-im/rookery/internal/domain/observe"
+	"github.com/rookery-im/rookery/internal/domain/slowsend"
 	"github.com/rookery-im/rookery/node/internal/diagnostics"
 )
 
@@ -40,6 +41,9 @@ type Config struct {
 	Stuck func() error
 	// Diagnostics collects this node's part of the debug archive.
 	Diagnostics diagnostics.Collector
+	// SlowSends has this node's slow sends and long waits. Leader returns a shard's leader, or 0.
+	SlowSends *slowsend.Recorder
+	Leader    func(ctx context.Context, shard uint32) uint16
 	// Call gets a path from another node's Handler.
 	Call func(ctx context.Context, node, path string) (io.ReadCloser, error)
 }

@@ -48,6 +48,9 @@ func (o *Observer) Handler() http.Handler {
 	handle("GET "+debugPath, func(_ http.ResponseWriter, r *http.Request) (any, error) {
 		return o.collectForPeer(r.Context())
 	})
+	handle("GET /actors/waits", func(_ http.ResponseWriter, r *http.Request) (any, error) {
+		return o.reportWaits(r.FormValue("id"), periodOf(r, time.Hour))
+	})
 	handle("GET /actors/trace", func(w http.ResponseWriter, r *http.Request) (any, error) {
 		emit := func(events []observe.Event) error { return write(w, tracePart{Events: events}) }
 		return tracePart{End: true}, o.local.Trace(r.Context(), r.FormValue("user"), periodOf(r, limits.TraceMax), emit)

@@ -1,6 +1,8 @@
 package rest
 
 import (
+	"time"
+
 	"github.com/rookery-im/rookery/internal/domain/limits"
 	"github.com/rookery-im/rookery/moderation/review"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -19,8 +21,9 @@ func (c *Call) Review(m *nodepb.Send) (*review.Verdict, *nodepb.Fault) {
 	if c.Hook.Timeout() > limits.BeforeSendTimeout {
 		defer c.ResetDeadline(limits.AnswerTimeout)
 	}
-	done := make(chan *review.Verdict, 1)
+	asked, done := time.Now(), make(chan *review.Verdict, 1)
 	c.Hook.Ask(c.Caller.User, c.Caller.Device, m, func(v review.Verdict) { done <- &v })
 	v := <-done
+	c.HookTime += time.Since(asked)
 	return v, c.takeSlot()
 }

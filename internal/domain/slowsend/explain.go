@@ -1,0 +1,133 @@
+package slowsend
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+)
+
+// Leg is what the replicas of one shard know about a send.
+type Leg struct {
+	Shard  uint32
+	Leader uint16 // as the gateway knows it now, or 0
+	Waits  []Wait // on the gateway's clock
+	// Unanswered are the replicas that have not reported their waits.
+	Unanswered []uint16
+}
+
+// Explanation says where the time of a send went.
+type Explanation struct {
+	Times map[Part]time.Duration // add up to the send's time
+	Cause Part                   // the longest of them
+
+	// Where the longest delay of that part was.
+	Shard  uint32
+	Leader uint16
+	Peers  Peers // the nodes that were waited for; none for a delay on the gateway
+}
+
+// delay is a stretch of a send's time.
+type delay struct {
+	Wait
+	took time.Duration
+}
+
+// A request to an actor waits for the batch in flight, and then for its own. Other batches of
+// that time did not hold it up. A REST send makes up to three requests to the sender's actor.
+const (
+	batchesOfRequest = 2
+	senderRequests   = 3
+)
+
+// Explain splits the time of a send. The sender's leg is empty unless Send.From is set.
+func Explain(s Send, sender, recipient Leg) Explanation {
+	forwarded := cmp.Or(s.Forwarded, s.Ended)
+	onGateway := Wait{Part: Hook, Shard: recipient.Shard, Node: recipient.Leader}
+	all := []delay{{onGateway, s.Hook}}
+	if before := forwarded.Sub(s.Began) - s.Hook; s.From == "" {
+		onGateway.Part = Queue
+		all = append(all, delay{onGateway, before})
+	} else {
+		all = append(all, sender.split(s, s.Began, forwarded, before, senderRequests*batchesOfRequest)...)
+	}
+	all = append(all, recipient.split(s, forwarded, s.Ended, s.Ended.Sub(forwarded), batchesOfRequest)...)
+
+	e := Explanation{Times: map[Part]time.Duration{}}
+	for _, d := range all {
+		e.Times[d.Part] += d.took
+	}
+	e.Cause = slices.MaxFunc(Parts, func(a, b Part) int { return cmp.Compare(e.Times[a], e.Times[b]) })
+
+	all = slices.DeleteFunc(all, func(d delay) bool { return d.Part != e.Cause })
+	longest := slices.MaxFunc(all, func(a, b delay) int { return cmp.Compare(a.took, b.took) })
+	e.Shard, e.Leader, e.Peers = longest.Shard, longest.Node, longest.Peers
+	return e
+}
+
+// split divides the time that a send spent on this leg, between two times, among the leg's waits.
+// What they do not explain counts as the queue before the leader.
+func (l Leg) split(s Send, from, to time.Time, spent time.Duration, batches int) (all []delay) {
+	for _, d := range l.delays(from, to, batches) {
+		if d.Shard = l.Shard; d.Part != Replication {
+			d.Peers = Peers{d.Node}
+		}
+		d.took = min(d.took, spent)
+		spent -= d.took
+		all = append(all, d)
+	}
+
+	// After a failover the leader is a new one, which has not caused the delay.
+	rest := delay{Wait{Part: Queue, Shard: l.Shard, Node: l.Leader}, spent}
+	if mayBeNew := s.Retried || len(l.Unanswered) > 0; !mayBeNew || slices.Contains(l.Unanswered, l.Leader) {
+		rest.Peers = Peers{l.Leader}
+	}
+	return append(all, rest)
+}
+
+// delays returns the actor's loads, the waits of the slowest batches, and the stalls of the loop.
+func (l Leg) delays(from, to time.Time, batches int) []delay {
+	type batch struct {
+		node   uint16
+		number uint64
+	}
+	var loads, stalls []delay
+	for _, w := range l.Waits {
+		if d := (delay{w, w.within(from, to)}); w.Part == Load {
+			loads = append(loads, d)
+		} else if w.Part == Queue {
+			stalls = append(stalls, d)
+		}
+	}
+
+	byBatch := map[batch][]delay{}
+	for _, w := range l.Waits {
+		if w.Part != Sync && w.Part != Replication {
+			continue
+		}
+		d := delay{w, w.within(from, to)}
+		for _, load := range loads { // while its actor loads, a send is in no batch
+			d.took -= w.within(later(from, load.Began), earlier(to, load.Ended))
+		}
+		if key := (batch{w.Node, w.Batch}); d.took > 0 {
+			byBatch[key] = append(byBatch[key], d)
+		}
+	}
+	slowest := slices.SortedFunc(maps.Values(byBatch), func(a, b []delay) int { return cmp.Compare(sum(b), sum(a)) })
+	return slices.Concat(loads, slices.Concat(slowest[:min(batches, len(slowest))]...), stalls)
+}
+
+// within returns how much of the wait lies between two times.
+func (w Wait) within(from, to time.Time) time.Duration {
+	return max(0, earlier(to, w.Ended).Sub(later(from, w.Began)))
+}
+
+func earlier(a, b time.Time) time.Time { return slices.MinFunc([]time.Time{a, b}, time.Time.Compare) }
+func later(a, b time.Time) time.Time   { return slices.MaxFunc([]time.Time{a, b}, time.Time.Compare) }
+
+func sum(delays []delay) (total time.Duration) {
+	for _, d := range delays {
+		total += d.took
+	}
+	return total
+}

@@ -1,0 +1,101 @@
+// Package slowsend finds a node's slowest send, and explains where its time went.
+//
+// A send carries no trace, because a fast send must cost nothing, and a send that times out would never
+// bring its trace back. Instead, the gateway records when a slow [Send] began and ended, and each leader
+// records its own long [Wait]s. [Explain] lays one over the other. Package node/internal/observer fetches the
+// waits from the shard's replicas, and writes the log line.
+package slowsend
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/rookery-im/rookery/internal/domain/fault"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+)
+
+// Send is a send as its gateway has seen it.
+type Send struct {
+	To string // a user or a group
+	// From is set for a REST send, which asks the sender's actor before it is forwarded.
+	From    string
+	Outcome string
+	// Forwarded is when the send first left for the recipient's actor, or zero if it never did.
+	Began, Forwarded, Ended time.Time
+	Hook                    time.Duration // for the rules and the before-send hook
+	// Retried means that a session has held or repeated the send, because a shard was changing its leader.
+	Retried bool
+}
+
+// Took returns the send's whole time.
+func (s Send) Took() time.Duration { return s.Ended.Sub(s.Began) }
+
+// Outcomes of a Send, besides the code of an error.
+const (
+	Sent    = "sent"
+	Unknown = "unknown" // the send timed out, or its connection ended
+)
+
+// OutcomeOf returns the outcome of a send that ended with f, which may be nil.
+func OutcomeOf(f *nodepb.Fault) string {
+	switch {
+	case f == nil:
+		return Sent
+	case f.GetReason() == fault.ReasonOutcomeUnknown:
+		return Unknown
+	}
+	return f.GetCode()
+}
+
+// Recorder holds a node's slowest send and its recent waits. Any goroutine may call it.
+// A nil Recorder finds no send slow, and ignores loads.
+type Recorder struct {
+	threshold atomic.Int64
+	noted     chan struct{}
+
+	mu      sync.Mutex
+	slowest Send
+	count   int // of slow sends since Take
+	latest  map[waiter]Wait
+	past    []Wait // a ring of limits.SlowWaits, which drops the oldest
+	oldest  int    // index in past, once the ring is full
+}
+
+// NewRecorder returns a Recorder that needs SetThreshold.
+func NewRecorder() *Recorder {
+	return &Recorder{noted: make(chan struct{}, 1), latest: map[waiter]Wait{}}
+}
+
+// SetThreshold sets the time above which a send is slow.
+func (r *Recorder) SetThreshold(d time.Duration) { r.threshold.Store(int64(d)) }
+
+// IsSlow reports whether a send that took this long must be passed to Note.
+func (r *Recorder) IsSlow(took time.Duration) bool {
+	return r != nil && took > time.Duration(r.threshold.Load())
+}
+
+// Note counts a slow send, and keeps it if it is the slowest since Take.
+func (r *Recorder) Note(s Send) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.count++; r.count == 1 {
+		r.noted <- struct{}{}
+	}
+	if s.Took() > r.slowest.Took() {
+		r.slowest = s
+	}
+}
+
+// Noted returns a channel that gets a value at the first slow send since Take.
+func (r *Recorder) Noted() <-chan struct{} { return r.noted }
+
+// Take returns the slowest send and the number of slow sends, and forgets them.
+// Call it once for each value from Noted.
+func (r *Recorder) Take() (slowest Send, count int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	slowest, count = r.slowest, r.count
+	r.slowest, r.count = Send{}, 0
+	return slowest, count
+}

@@ -1,0 +1,65 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"github.com/rookery-im/rookery/cluster/placement"
+	"github.com/rookery-im/rookery/cluster/route"
+	"github.com/rookery-im/rookery/cluster/shard"
+	"github.com/rookery-im/rookery/internal/domain/limits"
+	"github.com/rookery-im/rookery/internal/domain/slowsend"
+)
+
+// sampleWaits records what the loop's shards have waited for since the last round, which ended at idleSince.
+// The loop meant to sleep for at most timeout. A loop that is much later has stalled, and timing each
+// proposal instead would blame the followers for that.
+func (l *loop) sampleWaits(idleSince time.Time, timeout time.Duration) {
+	previous := l.due.waits
+	if l.polled.Sub(previous) < limits.WaitSampling {
+		return
+	}
+	l.due.waits = l.polled
+	stalled := l.polled.Sub(previous) > timeout+limits.LoopStall
+
+	for _, g := range l.replicas.RaftGroups() {
+		if !g.Leading() || g.ID() == placement.Control {
+			continue
+		}
+		inFlight, waits := g.Waiting()
+		w := slowsend.Wait{Part: slowsend.Replication, Shard: g.ID(), Batch: inFlight.Batch, Began: idleSince, Ended: l.polled}
+		switch {
+		case stalled:
+			w.Part, w.Began = slowsend.Queue, previous
+		case !waits:
+			continue
+		case inFlight.ForDisk:
+			w.Part = slowsend.Sync
+		}
+		l.node.slowSends.Extend(w, func() slowsend.Peers { return l.awaitedPeers(g) })
+	}
+}
+
+func (l *loop) awaitedPeers(g *shard.RaftGroup) (peers slowsend.Peers) {
+	count := 0
+	g.Awaited(func(node string) {
+		if m, ok := l.node.agent.View().Node(node); ok && count < len(peers) {
+			peers[count] = m.Number
+			count++
+		}
+	})
+	return peers
+}
+
+// leaderOf returns the number of the node that leads a shard or led it last, or 0. Any goroutine but the loop may call it.
+func (l *loop) leaderOf(ctx context.Context, shard uint32) uint16 {
+	leader := make(chan uint16, 1)
+	err := l.call(ctx, func() error {
+		l.node.routing.hub.With(func(x *route.Router) { leader <- x.LastLeader(shard) })
+		return nil
+	})
+	if err != nil {
+		return 0
+	}
+	return <-leader
+}
