@@ -23,7 +23,7 @@ var unaudited = []string{
 	"GET /v1/webhooks/failed", "GET /v1/audit", "GET /v1/takedowns", "GET /v1/users", "GET /v1/users/{id}",
 	"GET /v1/server/users", "GET /v1/server/users/{id}", "GET /v1/server/groups", "GET /v1/server/group-keys/{key...}",
 	"GET /v1/actors:top", "GET /v1/actors:quarantined", "GET /v1/actors/{id}", "GET /v1/connections",
-	"GET /v1/users/{id}/purge", "GET /v1/server/users/{id}/purge",
+	"GET /v1/usage", "GET /v1/users/{id}/purge", "GET /v1/server/users/{id}/purge",
 	"GET /v1/server/groups/{group}", "GET /v1/server/groups/{group}/members", "GET /v1/server/groups/{group}/receipts",
 	"GET /v1/server/groups/{group}/bans", "GET /v1/server/groups/{group}/invites",
 	// The message path, and the parts of an upload whose start is recorded.

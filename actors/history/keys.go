@@ -27,6 +27,9 @@ func SeldomRead(key []byte) bool {
 	return n > 0 && len(key) > 1+n && key[1+n] != 'c'
 }
 
+// IsRow reports whether a kind of row, of a user or a group, belongs to its history.
+func IsRow(kind byte) bool { return kind == HeadRow || kind == dataRow || kind == purgeRow }
+
 // DirectPosition orders a direct message as clients do: by time, and then by sender.
 func DirectPosition(time uint64, from, to string) uint64 {
 	if from > to {

@@ -48,6 +48,21 @@ func (s *Shard) Inspect(id string, most observe.Size, done func(observe.Actor)) 
 	return true
 }
 
+// ScanRows has a worker pass the shard's rows to visit, until that returns false. The scan begins at the row of
+// an actor whose key ends in rest. Afterwards ScanRows calls done on the loop. It needs a Loader.
+func (s *Shard) ScanRows(id string, rest []byte, visit func(key, value []byte) bool, done func(error)) {
+	if !s.Leading() {
+		done(ErrNotLeading)
+		return
+	}
+
+	var err error
+	s.cfg.Loader.Read(s.prefix, false, func(r Reader) {
+		var call guard.Call // the store may panic on a damaged table
+		err = call.Run(id, func() error { return r.Scan(s.prefix, append(s.cfg.Space.User(id), rest...), visit) })
+	}, func() { done(err) })
+}
+
 // describe returns what is in memory of an actor.
 func (t *actorTable) describe(id string) observe.Actor {
 	found := observe.Actor{Place: t.shard.placeOf(id), Term: t.shard.term, State: observe.Hibernated, Sessions: []observe.Session{}}

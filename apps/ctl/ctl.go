@@ -83,6 +83,7 @@ Commands:
        [--closed]            list recent closes instead, each with its code and reason
        [--by COLUMN]         count them by address, client or node, the largest first
        [--limit 100]         how many rows, 10000 at most
+  usage [--json]             show each node's disk and memory by kind, and the largest mailboxes
   actor top [--json]         show the busiest actors, shards and senders of all nodes
        [--for 5s]            how long to measure, 20s at most
        [--limit 10]          how many of each, 100 at most
@@ -222,6 +223,8 @@ func run(ctx context.Context, c *call, args []string) error {
 		return c.connections(ctx)
 	case line == "debug":
 		return c.debug(ctx)
+	case line == "usage":
+		return c.showUsage(ctx)
 	case line == "invite":
 		return c.invite(ctx)
 	case len(words) > 0 && words[0] == "key":

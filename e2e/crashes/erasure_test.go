@@ -31,7 +31,7 @@ func awaitErasure(d *traffic.Director, erasing bool) {
 		least  float64
 	}{
 		{"rookery_raftlog_segments", 2},
-		{"rookery_store_table_bytes", 1}, // measured when the purge begins
+		{"rookery_store_table_bytes", 1}, // on a new store, the purge flushes the first table
 		{traffic.ErasuresDone, 1},
 	}[d.RNG.IntN(3)]
 	harness.Within(d.T, 6*harness.WaitTimeout, "an erasure", func() error {

@@ -16,7 +16,6 @@ func (s *Store) Maintain(ctx context.Context) (verified int, err error) {
 	if err := s.brokenErr(); err != nil {
 		return 0, err
 	}
-	s.measureTables()
 	verified, err = s.verifyNext(ctx)
 	switch {
 	case errors.Is(err, ErrDamaged):
@@ -27,15 +26,6 @@ func (s *Store) Maintain(ctx context.Context) (verified int, err error) {
 		return verified, fmt.Errorf("store: maintain: %w", context.Cause(ctx))
 	}
 	return verified, nil
-}
-
-func (s *Store) measureTables() { s.cfg.Metrics.TableBytes.Set(float64(s.tableBytes())) }
-
-func (s *Store) tableBytes() (size int64) {
-	for _, t := range s.db.Tables() {
-		size += int64(t.OnDiskSize)
-	}
-	return size
 }
 
 func (s *Store) failDamaged(err error) error {

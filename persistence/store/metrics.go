@@ -18,13 +18,15 @@ type Metrics struct {
 	FilesSynced    prometheus.Counter
 	BadgerLog      *prometheus.CounterVec // level: warning, error
 	Damaged        prometheus.Counter
-	TableBytes     prometheus.Gauge
+	TableBytes     prometheus.GaugeFunc
 	CacheBytes     prometheus.Gauge
 	Purging        prometheus.Gauge
 	PurgeBytes     prometheus.Counter
 	Compacting     prometheus.Counter
 
 	loopGets, loopScans, workerGets, workerScans prometheus.Counter
+
+	open *openStores
 }
 
 // NewMetrics registers the metrics of a Store.
@@ -60,8 +62,9 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 		Compacting:     prometheus.NewCounter(counter("compaction_seconds_total", "Time in which compactions built tables, without their pauses.")),
 		Purging:        gauge("erasure_running", "Stores from whose tables deleted data is being erased now."),
 		PurgeBytes:     prometheus.NewCounter(counter("erasure_written_bytes_total", "Bytes written to erase deleted data from tables.")),
-		TableBytes:     gauge("table_bytes", "Size of Badger's tables at the last maintenance run."),
+		open:           &openStores{stores: map[*Store]bool{}},
 	}
+	m.TableBytes = prometheus.NewGaugeFunc(prometheus.GaugeOpts(counter("table_bytes", "Size of Badger's tables.")), m.open.tableBytes)
 	r.MustRegister(m.OverlayBytes, m.Rows, m.Tombstones, m.Elided, m.Checkpoints, m.CheckpointTime, m.SyncTime,
 		m.FilesSynced, m.BadgerLog, m.Damaged, m.TableBytes, m.CacheBytes, m.Purging, m.PurgeBytes, m.Compacting, reads)
 	return m
@@ -71,7 +74,6 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 func (m *Metrics) Share() *Metrics {
 	own := *m
 	own.OverlayBytes = gauges.Share(m.OverlayBytes)
-	own.TableBytes = gauges.Share(m.TableBytes)
 	own.CacheBytes = gauges.Share(m.CacheBytes)
 	return &own
 }

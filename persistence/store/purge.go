@@ -64,8 +64,6 @@ func (s *Store) Purge(ctx context.Context) error {
 	if err := s.flushMemTable(ctx); err != nil {
 		return err
 	}
-	s.measureTables()
-	defer s.measureTables()
 	p := purge{Store: s, upTo: v.ts, seen: map[uint64]bool{}, saved: time.Now()}
 	switch err := errors.Join(p.run(ctx), s.saveProgress()); {
 	case errors.Is(err, ErrDamaged):

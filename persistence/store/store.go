@@ -167,6 +167,7 @@ func openBadger(cfg Config, queue int) (*Store, error) {
 	db.SetDiscardTs(s.ts)
 	guard.opened(db)
 	tree.PaceCompactions(s.paceCompaction)
+	cfg.Metrics.open.add(s)
 	return s, nil
 }
 
@@ -186,6 +187,7 @@ func presence(cfg Config) error {
 // Close waits for a running Write and closes Badger. The overlays are dropped: the Raft log
 // has their content.
 func (s *Store) Close() error {
+	s.cfg.Metrics.open.remove(s)
 	s.writer.Lock()
 	defer s.writer.Unlock()
 	s.read.Discard()

@@ -118,6 +118,12 @@ test("quarantined actors are listed while there are any, and a cause stays text"
   await card("Quarantined actors").waitFor({ state: "detached" });
 });
 
+test("disk and memory are measured on request", async () => {
+  await card("Disk and memory").getByRole("button", { name: "Measure usage" }).click();
+  await shows(card("Disk and memory"), /DiskNode 1.*Total.*raft log.*MemoryNode 1.*garbage/);
+  await checkAppearance("usage");
+});
+
 test("a report stays text, and can be resolved", async () => {
   const messages = [{ id: randomUUID(), payload: Buffer.from(`<i>é</i>${"x".repeat(200)}`).toString("base64") }];
   const sent = JSON.stringify({ ...messages[0], to: { user: "alice" } });

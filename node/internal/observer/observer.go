@@ -41,6 +41,8 @@ type Config struct {
 	Stuck func() error
 	// Diagnostics collects this node's part of the debug archive.
 	Diagnostics diagnostics.Collector
+	// Usage measures this node's disk and memory.
+	Usage func(context.Context) (observe.Usage, error)
 	// SlowSends has this node's slow sends and long waits. Leader returns a shard's leader, or 0.
 	SlowSends *slowsend.Recorder
 	Leader    func(ctx context.Context, shard uint32) uint16

@@ -48,6 +48,9 @@ func (o *Observer) Handler() http.Handler {
 	handle("GET "+debugPath, func(_ http.ResponseWriter, r *http.Request) (any, error) {
 		return o.collectForPeer(r.Context())
 	})
+	handle("GET "+usagePath, func(_ http.ResponseWriter, r *http.Request) (any, error) {
+		return o.cfg.Usage(r.Context())
+	})
 	handle("GET /actors/waits", func(_ http.ResponseWriter, r *http.Request) (any, error) {
 		return o.reportWaits(r.FormValue("id"), periodOf(r, time.Hour))
 	})

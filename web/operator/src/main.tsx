@@ -17,6 +17,7 @@ import { ShardMap } from "./ShardMap";
 import { SignIn } from "./SignIn";
 import { failure, overview, poll } from "./state";
 import { refused, token } from "./token";
+import { Usage } from "./Usage";
 import { UserLookup } from "./UserLookup";
 
 function Page() {
@@ -42,6 +43,7 @@ function Page() {
             <ShardMap status={last.status} />
             <Busiest />
             <Connections />
+            <Usage />
           </div>
         )}
         <UserLookup />

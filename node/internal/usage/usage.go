@@ -1,0 +1,101 @@
+// Package usage measures what fills one node's disk and memory, and finds its largest mailboxes.
+//
+// It keeps no counters, so it costs nothing until an operator asks. It reads what exists anyway: the sizes
+// of files, the indexes of the store's tables, and Go's heap profile. A loop only hands reads to its workers.
+package usage
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"github.com/rookery-im/rookery/internal/domain/limits"
+	"github.com/rookery-im/rookery/internal/domain/observe"
+	"github.com/rookery-im/rookery/persistence/store"
+)
+
+var errLoop = errors.New("one of its event loops does not respond")
+
+// Meter measures a node. Set all exported fields. Any goroutine may call it.
+type Meter struct {
+	Data, Media string       // directories
+	MediaBytes  func() int64 // of the stored media files
+	Stores      []*store.Store
+	// Shards returns the shards that the node leads, by number.
+	Shards func(context.Context) (map[uint32]Scan, error)
+
+	mu      sync.Mutex
+	running *measurement
+}
+
+// Scan passes a shard's rows to visit, from an actor's row with the given rest of its key, until visit returns false.
+// After an error, visit may still be running.
+type Scan func(ctx context.Context, actor string, rest []byte, visit func(key, value []byte) bool) error
+
+type measurement struct {
+	done  chan struct{}
+	usage observe.Usage
+	err   error
+}
+
+// Measure returns this node's part of the response. Callers share one measurement, which runs on a goroutine
+// of its own because a disk may hang.
+func (m *Meter) Measure(ctx context.Context) (observe.Usage, error) {
+	m.mu.Lock()
+	if m.running == nil {
+		m.running = &measurement{done: make(chan struct{})}
+		go m.run(m.running)
+	}
+	r := m.running
+	m.mu.Unlock()
+
+	select {
+	case <-r.done:
+		return r.usage, r.err
+	case <-ctx.Done():
+		return observe.Usage{}, ctx.Err()
+	}
+}
+
+func (m *Meter) run(r *measurement) {
+	r.usage, r.err = m.measure()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.running = nil
+	close(r.done)
+}
+
+func (m *Meter) measure() (observe.Usage, error) {
+	var node observe.NodeUsage
+	node.Memory, node.ResidentBytes = measureMemory() // first, because the rest makes garbage
+
+	tables := sampleTables(m.Stores)
+	node.Disk = m.measureDisk(tables.kinds)
+
+	ctx, cancel := context.WithTimeout(context.Background(), limits.UsageTime)
+	defer cancel()
+	shards, err := m.Shards(ctx)
+	if err != nil {
+		return observe.Usage{}, errLoop
+	}
+	largest, err := findMailboxes(ctx, shards, tables.mailboxes)
+	return observe.Usage{Nodes: []observe.NodeUsage{node}, Mailboxes: largest, Partial: err != nil}, nil
+}
+
+// other is the kind of what no rule explains.
+const other = "other"
+
+// apportion divides bytes among kinds in the ratio of their samples.
+func apportion(kinds map[string]int64, bytes int64, samples map[string]int64) {
+	var sampled int64
+	for _, n := range samples {
+		sampled += n
+	}
+	if sampled == 0 {
+		kinds[other] += bytes
+		return
+	}
+	for kind, n := range samples {
+		kinds[kind] += int64(float64(bytes) * float64(n) / float64(sampled))
+	}
+}
