@@ -68,7 +68,7 @@ func (f *FaultyActors) Report(out io.Writer) {
 		return
 	}
 
-	fmt.Fprintln(out, "WARNING: these actors fail. A restored cluster keeps their rows, and quarantines those that still fail (docs/operators/actors.md):")
+	fmt.Fprintln(out, "WARNING: these actors fail. A restored cluster keeps their rows, and quarantines those that still fail (docs/operators/troubleshooting.md):")
 	ids := slices.Sorted(maps.Keys(f.causes))
 	for _, id := range ids[:min(len(ids), listedActors)] {
 		fmt.Fprintf(out, "  %q: %s\n", id, f.causes[id])
