@@ -155,7 +155,7 @@ test("the map follows a rebalance, and a differing setting is shown", async () =
   await mapRow(/Node 3: .*leader/);
   await mapRow(/Node 1: .*follower/);
   await mapRow(/Health: 6 healthy/);
-  await shows(health(), /OK Fully replicated/);
+  await shows(health(), /OK Users are served\. Fully replicated/);
   await shows(card("Settings that differ"), /registration\s*open\s*1, 2\s*closed\s*3/);
   await page.getByLabel("Shard", { exact: true }).fill("2");
   await shows(card("Shards"), /Shard 2 is healthy: .*\(leader\)/);
