@@ -1,1 +1,0 @@
-import{Cn as e,Mn as t,ai as n,vr as r,zn as i}from"./main-BCFm4mwv.js";function a({chat:e,id:n}){i(),t(e,n)}function o(t){return t.from===r()?n(`You`):e(t)}export{o as n,a as t};

@@ -1,1 +1,0 @@
-export{pi as countStored}from"./main-BCFm4mwv.js";

@@ -1,1 +1,0 @@
-import{DeleteAccount as e}from"./account-BtTIwDdX.js";import{jr as i,qn as r}from"./main-BCFm4mwv.js";import{n,t}from"./provider-zP2SWllj.js";async function a(a){let o=n();o?.attempt?.purpose===`delete`&&r(i(e,{issuerToken:(await t(a,o)).issuerToken}))}export{a as resume};

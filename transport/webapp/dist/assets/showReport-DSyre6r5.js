@@ -1,2 +1,0 @@
-const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["./Report-QmCZYB73.js","./main-BCFm4mwv.js","./rolldown-runtime-BLXQ4ufn.js","./index-CmKfdyew.js","./main-zljzJ4Ir.css","./parts-D04lY6hb.js","./parts-BWE6nTQJ.css"])))=>i.map(i=>d[i]);
-import{r,t}from"./index-CmKfdyew.js";import{Un as n,jr as e,nn as i,qn as a}from"./main-BCFm4mwv.js";var o=i(()=>r().then(()=>t(()=>import(`./Report-QmCZYB73.js`),__vite__mapDeps([0,1,2,3,4,5,6]),import.meta.url)).then(r=>r.Report),n);function s(r,t,n){a(e(o,{user:r,chat:t,message:n}))}export{s as t};

@@ -1,1 +1,0 @@
-import{B as e,an as t}from"./main-BCFm4mwv.js";function n(e,n){return t(e)?.starred?.includes(n)??!1}async function r(t,n,r){await e(t,Object.fromEntries(n.map(e=>[`star:${e}`,r])))}export{r as n,n as t};

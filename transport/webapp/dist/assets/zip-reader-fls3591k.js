@@ -1,0 +1,1 @@
+export{I as ZipReader,L as getEntryDataDescriptorLength}from"./zip-DYuq-A40.js";
