@@ -61,7 +61,7 @@ const (
 // How long an idle user stays in memory, among waking users and by the node's default.
 const (
 	wakingHibernateAfter   = time.Second
-	residentHibernateAfter = time.Minute
+	residentHibernateAfter = 5 * time.Second
 )
 
 const liftAcceptRate = "--accept-rate=100000"
