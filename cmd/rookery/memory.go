@@ -36,5 +36,4 @@ func followMemoryLimit(e *settings.Effective, ofCgroup, ofMachine memlimit.Provi
 	if os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(limit / 100 * heapPercent)
 	}
-	log.Info("following the memory limit", "limitMiB", limit>>20, "collectorMiB", debug.SetMemoryLimit(-1)>>20)
 }
