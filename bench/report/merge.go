@@ -65,16 +65,37 @@ func (r *Result) add(part *Result) {
 	r.Sessions += part.Sessions
 	r.Accounts += part.Accounts
 	r.RecoverSeconds, r.MaxStallMs = max(r.RecoverSeconds, part.RecoverSeconds), max(r.MaxStallMs, part.MaxStallMs)
+	r.EmptyStallMs, r.TargetP99Ms = max(r.EmptyStallMs, part.EmptyStallMs), max(r.TargetP99Ms, part.TargetP99Ms)
+	if earlier := r.Started.Sub(part.Started).Seconds(); earlier > 0 {
+		r.Started, r.Seconds = part.Started, r.Seconds+earlier
+	}
+	r.Seconds = max(r.Seconds, part.Started.Sub(r.Started).Seconds()+part.Seconds)
+
 	for i := range r.Phases {
 		r.Phases[i].add(&part.Phases[i])
 	}
+	r.addTimeline(part.Timeline)
+}
+
+// addTimeline includes another part's seconds, also those after the end of the parts so far.
+func (r *Result) addTimeline(timeline []Moment) {
+	end := math.Inf(-1)
 	for i := range r.Timeline {
-		r.Timeline[i].add(part.Timeline)
+		r.Timeline[i].add(timeline)
+		end = r.Timeline[i].At
+	}
+	for _, m := range timeline {
+		if m.At >= end+0.5 {
+			r.Timeline = append(r.Timeline, m)
+		}
 	}
 }
 
 // add includes what another part's clients saw.
 func (p *Phase) add(o *Phase) {
+	if all := float64(p.Messages + o.Messages); all > 0 {
+		p.ClientCPUPerMillion = (p.ClientCPUPerMillion*float64(p.Messages) + o.ClientCPUPerMillion*float64(o.Messages)) / all
+	}
 	p.Messages += o.Messages
 	p.Offered += o.Offered
 	p.OfferedVisits += o.OfferedVisits
@@ -86,7 +107,9 @@ func (p *Phase) add(o *Phase) {
 	p.Refused += o.Refused
 	p.ClientCores += o.ClientCores
 	p.ClientBusy, p.SettleSeconds = max(p.ClientBusy, o.ClientBusy), max(p.SettleSeconds, o.SettleSeconds)
+	p.StealCores = max(p.StealCores, o.StealCores) // parts may share a machine
 	p.Generators = slices.Concat(p.Generators, o.Generators)
+	p.Series = addSeries(p.Series, o.Series)
 	p.Histograms, p.WarmUpHistograms = p.Histograms.plus(o.Histograms), p.WarmUpHistograms.plus(o.WarmUpHistograms)
 	codes := map[string]uint64{}
 	maps.Copy(codes, p.Codes)
@@ -102,6 +125,39 @@ func (p *Phase) add(o *Phase) {
 		p.DeliveriesPerSecond = (p.DeliveriesPerSecond*p.Seconds + o.DeliveriesPerSecond*o.Seconds) / longest
 		p.Seconds, p.Rate = longest, float64(p.Messages)/longest
 	}
+}
+
+// addSeries returns a series with the clients' figures of another part added. Each part takes its samples
+// at its own times, so a sample gets the other part's mean over the same interval.
+func addSeries(series, other []Second) []Second {
+	sum, from := slices.Clone(series), 0.0
+	for i := range sum {
+		s := &sum[i]
+		mean := meanBetween(other, from, s.At)
+		s.Rate += mean.Rate
+		s.Deliveries += mean.Deliveries
+		s.ClientCores += mean.ClientCores
+		from = s.At
+	}
+	return sum
+}
+
+// meanBetween returns the mean of the clients' figures between two times, as far as the series reaches.
+func meanBetween(series []Second, from, to float64) (mean Second) {
+	i, _ := slices.BinarySearchFunc(series, from, func(s Second, at float64) int { return cmp.Compare(s.At, at) })
+	if i == len(series) {
+		return mean
+	}
+	to = min(to, series[len(series)-1].At)
+	for at := from; at < to; i++ {
+		s := series[i]
+		weight := (min(s.At, to) - at) / (to - from)
+		mean.Rate += weight * s.Rate
+		mean.Deliveries += weight * s.Deliveries
+		mean.ClientCores += weight * s.ClientCores
+		at = s.At
+	}
+	return mean
 }
 
 func (p *Phase) finishMerge() {

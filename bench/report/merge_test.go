@@ -3,6 +3,7 @@ package report
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -62,6 +63,37 @@ func TestMergeIsExact(t *testing.T) {
 	}
 	if r.Tally.Sent != 300 || r.Failed() == nil || r.Valid || fmt.Sprint(r.Invalid) != "[part 3/3: late]" {
 		t.Errorf("got %+v, not valid because of %q", r.Tally, r.Invalid)
+	}
+}
+
+// The charts and the figures of tasks are of all parts too. Part 1's samples are further apart, because it reads the servers.
+func TestMergeLeavesOutNoPart(t *testing.T) {
+	files := threeParts(t)[:2]
+	a, b := files[0], files[1]
+	a.Part.Of, b.Part.Of = 2, 2
+	a.Phases[0].Series = []Second{{At: 2, Rate: 10, Deliveries: 20, ClientCores: 1, ServerCores: 3}, {At: 4, Rate: 10}}
+	b.Phases[0].Series = []Second{{At: 1, Rate: 4, Deliveries: 8, ClientCores: 1}, {At: 2, Rate: 8, Deliveries: 16, ClientCores: 1}, {At: 3, Rate: 5}}
+	a.Phases = append(a.Phases, Phase{Name: "task", Seconds: 1, Messages: 10, ClientCPUPerMillion: 100, Histograms: a.Phases[0].Histograms})
+	b.Phases = append(b.Phases, Phase{Name: "task", Seconds: 1, Messages: 30, ClientCPUPerMillion: 200, StealCores: 0.5, Histograms: b.Phases[0].Histograms})
+	a.Timeline, b.Timeline = []Moment{{At: 1, Rate: 1}}, []Moment{{At: 1.1, Rate: 2}, {At: 2.1, Errors: 7}}
+	a.Started, a.Seconds, b.Started, b.Seconds = time.Unix(900, 0), 200, time.Unix(890, 0), 220
+	a.TargetP99Ms, b.EmptyStallMs = 0, 9
+
+	r, err := Merge(files)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := r.Phases[0].Series; !slices.Equal(got, []Second{{At: 2, Rate: 16, Deliveries: 32, ClientCores: 2, ServerCores: 3}, {At: 4, Rate: 15}}) {
+		t.Errorf("the series is %+v", got)
+	}
+	if !slices.Equal(r.Timeline, []Moment{{At: 1, Rate: 3}, {At: 2.1, Errors: 7}}) {
+		t.Errorf("the timeline is %+v", r.Timeline)
+	}
+	if p := r.Phases[1]; p.ClientCPUPerMillion != 175 || p.StealCores != 0.5 {
+		t.Errorf("the task has %v CPU s per million, and %v stolen cores", p.ClientCPUPerMillion, p.StealCores)
+	}
+	if r.Started.Unix() != 890 || r.Seconds != 220 || r.EmptyStallMs != 9 || r.TargetP99Ms != 50 {
+		t.Errorf("got %v s from %v, a stall of %v ms and a target of %v ms", r.Seconds, r.Started, r.EmptyStallMs, r.TargetP99Ms)
 	}
 }
 
