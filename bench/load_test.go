@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -72,6 +73,24 @@ func TestCompareOfEarlierResults(t *testing.T) {
 		err := compare(Program{Out: &out}, []string{c.before, c.after, "--require", "rate>0.9"})
 		if (err == nil) != c.passes || !strings.Contains(out.String(), c.want) {
 			t.Errorf("got %v, want %q in\n%s", err, c.want, &out)
+		}
+	}
+}
+
+// A merge or run that has failed before its first phase had no load and no setup that could differ. It still meets no requirement.
+func TestCompareWithAFailure(t *testing.T) {
+	failed, whole := filepath.Join(t.TempDir(), "failed.json"), filepath.Join(t.TempDir(), "whole.json")
+	text := `{"scenario":"peak","valid":true,"rate":5,"tls":true,"sessions":120,"load":{"--users":"120"},"machine":{"cores":2}}`
+	for _, o := range []options{{json: failed}, {json: failed, load: map[string]string{"--users": "120"}}} {
+		if err := errors.Join(o.saveFailure(Program{}, "peak", errors.New("no start")), os.WriteFile(whole, []byte(text), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		for _, files := range [][]string{{failed, whole}, {whole, failed}} {
+			var out strings.Builder
+			err := compare(Program{Out: &out}, append(files, "--require", "rate>0.9"))
+			if said := fmt.Sprint(&out, err); !errors.Is(err, ErrInvalid) || strings.Contains(said, "differ") || !strings.Contains(said, "is incomplete: no start") {
+				t.Errorf("got %s", said)
+			}
 		}
 	}
 }

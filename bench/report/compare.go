@@ -54,8 +54,14 @@ func Compare(w io.Writer, a, b *Result) error {
 	return err
 }
 
-// LoadDifferences describes how the load of b differs from that of a.
+// measuredNothing reports whether a run or a merge has failed before its first phase. Its result may lack the load and the setup.
+func (r *Result) measuredNothing() bool { return r.Incomplete != "" && len(r.Phases) == 0 }
+
+// LoadDifferences describes how the load of b differs from that of a, if both had one.
 func LoadDifferences(a, b *Result) []string {
+	if a.measuredNothing() || b.measuredNothing() {
+		return nil
+	}
 	all := Differences(a.Load, b.Load)
 	if a.TLS != b.TLS {
 		all = append(all, fmt.Sprintf("TLS is %v, not %v", b.TLS, a.TLS))
@@ -69,7 +75,8 @@ func LoadDifferences(a, b *Result) []string {
 	if share(a) != share(b) {
 		all = append(all, fmt.Sprintf("the result is of %s, not of %s", share(b), share(a)))
 	}
-	if all == nil && a.Sessions != b.Sessions { // up to release 0.9, a run could be smaller than its flags
+	bothFinished := a.Incomplete == "" && b.Incomplete == ""    // a run may end before it counts its sessions
+	if all == nil && bothFinished && a.Sessions != b.Sessions { // up to release 0.9, a run could be smaller than its flags
 		all = append(all, fmt.Sprintf("%d sessions were connected, not %d", b.Sessions, a.Sessions))
 	}
 	return all
@@ -103,7 +110,10 @@ func verdict(a, b *Result, before, after Figure) string {
 	}
 }
 
-func unfair(a, b *Result) (out []string) {
+func setupDifferences(a, b *Result) (out []string) {
+	if a.measuredNothing() || b.measuredNothing() {
+		return nil
+	}
 	differ := func(what string, x, y any) {
 		if x != y {
 			out = append(out, fmt.Sprintf("%s differs: %v, %v", what, x, y))
@@ -119,6 +129,11 @@ func unfair(a, b *Result) (out []string) {
 	}
 	differ("limits lifted", strings.Join(a.Node.Lifted, "; "), strings.Join(b.Node.Lifted, "; "))
 	differ("the command", flags(a.Command), flags(b.Command))
+	return out
+}
+
+func unfair(a, b *Result) []string {
+	out := setupDifferences(a, b)
 	for i, r := range []*Result{a, b} {
 		name := string(rune('A' + i))
 		if r.Incomplete != "" {
