@@ -213,6 +213,12 @@ func newRun() (string, ledger.Run, error) {
 	return fmt.Sprintf("bench-%08x-", n), ledger.Run{Start: uint64(time.Now().UnixMilli()), Tag: uint16(n & 0xfff)}, nil
 }
 
+// workersMax bounds the processes of one generator.
+const workersMax = 200
+
+// descriptorsFor returns the least limit at which workers gives one worker so many connections.
+func descriptorsFor(connections int) int { return connections + min(connections, reserved) }
+
 // workers is how many are needed.
 func (e *Env) workers(devices int) (int, error) {
 	n := max(e.Workers, 1)
@@ -222,8 +228,12 @@ func (e *Env) workers(devices int) (int, error) {
 	if n > 1 && e.Spawn == nil {
 		return 0, fmt.Errorf("scenario: %d devices need %d processes, and there is no way to start one", devices, n)
 	}
-	if n > 200 {
-		return 0, fmt.Errorf("scenario: %d devices need %d processes; raise ulimit -n", devices, n)
+	if e.Workers > workersMax {
+		return 0, fmt.Errorf("workers: %d must be at most %d", e.Workers, workersMax)
+	}
+	if n > workersMax {
+		needed := descriptorsFor((devices + probes + workersMax - 1) / workersMax)
+		return 0, fmt.Errorf("%d devices in %d processes need a limit of %d open files, and the limit is %d: raise ulimit -n", devices, workersMax, needed, e.Descriptors)
 	}
 	return n, nil
 }

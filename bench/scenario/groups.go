@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"flag"
-	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -148,8 +147,8 @@ func (g *Groups) Run(ctx context.Context, env *Env) (_ *report.Result, err error
 	for _, c := range cohorts {
 		users += c.Users
 	}
-	if n, err := env.workers(users); err != nil || n > 1 {
-		return nil, fmt.Errorf("all %d users must fit into one worker: omit --workers, raise ulimit -n, or choose fewer --phases", users)
+	if err := env.checkOneWorker(users, "or choose fewer --phases"); err != nil {
+		return nil, err
 	}
 	r := env.newResult(g.Name())
 	w, err := env.Build(ctx, Sockets, cohorts...)

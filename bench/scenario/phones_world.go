@@ -105,8 +105,8 @@ func (w *phoneWorld) populate(p *Phones) (people.Population, error) {
 	if p.accounts > all.All {
 		visitors = int(2 * visits * load.Stay.Seconds())
 	}
-	if n, err := w.env.workers(all.All + visitors); err != nil || n > 1 {
-		return all, fmt.Errorf("all %d users must fit into one worker: omit --workers, raise ulimit -n, lower --users, or divide the run with --part", all.All+visitors)
+	if err := w.env.checkOneWorker(all.All+visitors, "lower --users, or divide the run with --part"); err != nil {
+		return all, err
 	}
 	// The offline users disconnect before a phase, and each visit ends with a close.
 	closed := all.All - all.Connected + int(visits*min(time.Minute, times(p.steps(), p.Warm+p.During)).Seconds())

@@ -17,6 +17,18 @@ func (e *Env) checkRoom(held, closed int) error {
 	return errors.Join(err, e.checkNodes(held*e.parts()), e.checkPorts(machine.ReadPorts(os.DirFS("/")), held, closed))
 }
 
+// checkOneWorker refuses a run whose users must all be in one worker, and cannot be. smaller says how to make the run smaller.
+func (e *Env) checkOneWorker(users int, smaller string) error {
+	var errs []error
+	if e.Workers > 1 {
+		errs = append(errs, errors.New("this scenario has only one worker: omit --workers"))
+	}
+	if needed := descriptorsFor(users + probes); e.Descriptors > 0 && e.Descriptors < needed {
+		errs = append(errs, fmt.Errorf("%d users need a limit of %d open files, and the limit is %d: raise ulimit -n, %s", users, needed, e.Descriptors, smaller))
+	}
+	return errors.Join(errs...)
+}
+
 func (e *Env) checkNodes(held int) error {
 	room := 0
 	for _, n := range e.Node.All() {

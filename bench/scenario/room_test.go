@@ -37,6 +37,27 @@ func TestPortsMustSuffice(t *testing.T) {
 	}
 }
 
+// A refusal names its cause, and the least limit of open files at which the run fits.
+func TestOneWorkerNamesTheLimit(t *testing.T) {
+	populate := func(users int, e Env) error {
+		e.Node = &target.Node{Endpoints: []endpoint.Endpoint{endpoint.Own("127.0.0.1:80", false)}}
+		_, err := (&phoneWorld{World: &World{env: &e}}).populate(&Phones{Users: users, Ramp: []float64{1}})
+		return err
+	}
+	for users, needed := range map[int]int{80: 168, 1000: 1260} {
+		said := fmt.Sprint(populate(users, Env{Descriptors: needed - 1}))
+		if want := fmt.Sprintf("need a limit of %d open files, and the limit is %d", needed, needed-1); !strings.Contains(said, want) || strings.Contains(said, "--workers") {
+			t.Errorf("got %s, want %s", said, want)
+		}
+		if err := populate(users, Env{Descriptors: needed}); err != nil {
+			t.Error(err)
+		}
+	}
+	if said := fmt.Sprint(populate(80, Env{Descriptors: 1024, Workers: 2})); !strings.Contains(said, "omit --workers") || strings.Contains(said, "ulimit") {
+		t.Errorf("got %s", said)
+	}
+}
+
 // --mix gives shares of deliveries, so a kind with larger groups gets fewer messages.
 func TestMixIsOfDeliveries(t *testing.T) {
 	w := phoneWorld{visits: func(float64) float64 { return 0 }, kinds: []chatKind{{reach: 1}, {size: 8, reach: 7}, {size: 201, reach: 200, flows: load.Span{To: 1}}}}
