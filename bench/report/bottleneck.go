@@ -57,6 +57,8 @@ const (
 	nearLimit = 0.8
 	// starvedLoop is the wait for a core from which a busy loop lacks CPU, and has not too much work.
 	starvedLoop = 1.0 / 3
+	// rivalCores is the CPU of other processes from which they, and not a quota, are the cause of a wait for a core.
+	rivalCores = 1.0 / 3
 	// roundTrips between nodes are on a delivery's path at most: to the leader and back, and to a follower and back.
 	roundTrips = 2
 )
@@ -88,8 +90,8 @@ func compareCandidates(a, b candidate) int {
 
 func percent(share float64) string { return fmt.Sprintf("%.0f%%", 100*share) }
 
-// cpu is limited by the node's cores or quota, or by other processes that take the same cores.
-func (u NodeUsage) cpu() candidate {
+// cpu is limited by the node's cores or quota, or by other processes that take the same cores. otherCores is their CPU, or 0 if it is unknown.
+func (u NodeUsage) cpu(otherCores float64, nodes []NodeUsage) candidate {
 	c := candidate{node: u.Node, resource: ResourceCPU, subject: "the CPU of " + u.Node}
 	if u.CoreLimit > 0 {
 		c.share, c.detail = min(1, u.Cores/u.CoreLimit), fmt.Sprintf("it used %.2f of %s cores", u.Cores, Number(u.CoreLimit))
@@ -99,14 +101,36 @@ func (u NodeUsage) cpu() candidate {
 		contention = max(contention, u.LoopBusy)
 	}
 	if c.share < nearLimit && contention > c.share {
-		c.share, c.detail = contention, fmt.Sprintf("it got %.2f cores, and waited for %.2f more", u.Cores, u.CoreWait)
+		c.share, c.subject, c.detail = contention, "the CPU left for "+u.Node, u.describeWait(otherCores)+u.describeSharedWait(nodes)
 	}
 	return c
 }
 
+func (u NodeUsage) describeWait(otherCores float64) string {
+	const waited = "it waited for a core that other processes used"
+	if otherCores < rivalCores {
+		return fmt.Sprintf("%s or a quota withheld (it got %.2f cores, and waited for %.2f more)", waited, u.Cores, u.CoreWait)
+	}
+	return fmt.Sprintf("%s (they took %.2f cores; it got %.2f, and waited for %.2f more)", waited, otherCores, u.Cores, u.CoreWait)
+}
+
+// describeSharedWait counts the nodes that have waited at least half as much as u, so that a reader does not blame u alone.
+func (u NodeUsage) describeSharedWait(nodes []NodeUsage) string {
+	n := 0
+	for _, other := range nodes {
+		if other.CoreWait >= u.CoreWait/2 {
+			n++
+		}
+	}
+	if n < 2 {
+		return ""
+	}
+	return fmt.Sprintf("; %d of %d nodes waited like that", n, len(nodes))
+}
+
 // candidates charges a loop's busy time to what has caused most of it: the CPU, the disk, or the loop's own work.
-func (u NodeUsage) candidates() []candidate {
-	cpu := u.cpu()
+func (u NodeUsage) candidates(otherCores float64, nodes []NodeUsage) []candidate {
+	cpu := u.cpu(otherCores, nodes)
 	loop := candidate{u.Node, ResourceLoop, u.LoopBusy, "the event loop of " + u.Node, "its busiest loop was busy for that share of the time"}
 	disk := candidate{u.Node, ResourceDisk, u.LogSyncing, "the disk of " + u.Node,
 		fmt.Sprintf("its log was syncing for %s of the time, %s ms for each sync", percent(u.LogSyncing), Number(u.SyncMs))}
@@ -121,7 +145,7 @@ func (u NodeUsage) candidates() []candidate {
 }
 
 // slowestLink returns the slowest link of the node that is farthest from the others. Both ends see a slow
-// link, so only the sum tells which node is the far one. A link's limit is the target latency.
+// link, so only the sum tells which node is the far one. A link's limit is the target latency, or its default if the run tests none.
 func slowestLink(nodes []NodeUsage, targetMs float64) (c candidate) {
 	farthest := 0.0
 	for _, u := range nodes {
@@ -134,30 +158,38 @@ func slowestLink(nodes []NodeUsage, targetMs float64) (c candidate) {
 		if sum > farthest {
 			farthest = sum
 			c = candidate{u.Node, ResourceLinks, roundTrips * slowest / targetMs, "the link from " + u.Node + " to " + peer,
-				fmt.Sprintf("a round trip takes %s ms, a delivery up to two, and the target p99 is %s ms", Number(slowest), Number(targetMs))}
+				fmt.Sprintf("a round trip takes %s ms, a delivery up to two, and the limit is %s ms", Number(slowest), Number(targetMs))}
 		}
 	}
 	return c
 }
 
-func (u GeneratorUsage) candidates(targetMs float64) []candidate {
+func (u GeneratorUsage) candidates(targetMs, otherCores float64) []candidate {
 	own := candidate{u.Name, ResourceGenerator, u.LoopBusy, "the " + u.Name + " itself", "its loop was busy for that share of the time"}
-	if cpu := (NodeUsage{Cores: u.Cores, CoreLimit: u.CoreLimit, CoreWait: u.CoreWait}).cpu(); cpu.share > own.share {
+	if cpu := (NodeUsage{Cores: u.Cores, CoreLimit: u.CoreLimit, CoreWait: u.CoreWait}).cpu(otherCores, nil); cpu.share > own.share {
 		own.share, own.detail = cpu.share, cpu.detail
 	}
 	link := candidate{u.Name, ResourceLinks, u.RoundTripMs / targetMs, "the link from the " + u.Name + " to the servers",
-		fmt.Sprintf("a round trip takes %s ms, and the target p99 is %s ms", Number(u.RoundTripMs), Number(targetMs))}
+		fmt.Sprintf("a round trip takes %s ms, and the limit is %s ms", Number(u.RoundTripMs), Number(targetMs))}
 	return []candidate{own, link}
+}
+
+// otherCoresOfGenerator returns OtherCores for the first generator, on whose machine it is measured, and 0 for the others.
+func (p *Phase) otherCoresOfGenerator(i int) float64 {
+	if i > 0 {
+		return 0
+	}
+	return p.OtherCores
 }
 
 // bottleneck returns that of one phase. It is pure.
 func (p *Phase) bottleneck(targetMs float64) Bottleneck {
 	all := []candidate{slowestLink(p.Nodes, targetMs)}
 	for _, u := range p.Nodes {
-		all = append(all, u.candidates()...)
+		all = append(all, u.candidates(p.OtherCores, p.Nodes)...)
 	}
-	for _, u := range p.Generators {
-		all = append(all, u.candidates(targetMs)...)
+	for i, u := range p.Generators {
+		all = append(all, u.candidates(targetMs, p.otherCoresOfGenerator(i))...)
 	}
 	c := slices.MaxFunc(all, compareCandidates)
 

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -32,8 +33,8 @@ func TestBottleneckIsTheCause(t *testing.T) {
 			u.Cores, u.CoreLimit, u.LoopBusy, u.LogSyncing = 0.45, 0.5, 1, 1
 			p.delay(0, 2, 90)
 		}, "is the CPU of node 3, at 90%"},
-		"other processes":                   {func(p *Phase) { p.Nodes[0].CoreWait = 1.5 }, "is the CPU of node 1, at 100%"},
-		"a loop that waits for a core":      {func(p *Phase) { p.Nodes[0].CoreWait, p.Nodes[0].LoopBusy = 0.5, 0.98 }, "is the CPU of node 1, at 98%"},
+		"other processes":                   {func(p *Phase) { p.Nodes[0].CoreWait = 1.5 }, "is the CPU left for node 1, at 100%"},
+		"a loop that waits for a core":      {func(p *Phase) { p.Nodes[0].CoreWait, p.Nodes[0].LoopBusy = 0.5, 0.98 }, "is the CPU left for node 1, at 98%"},
 		"one waiting thread among many":     {func(p *Phase) { u := &p.Nodes[0]; u.Cores, u.CoreLimit, u.CoreWait = 20, 64, 1 }, "Nothing is near"},
 		"slow disk":                         {func(p *Phase) { p.Nodes[1].LogSyncing = 0.99 }, "is the disk of node 2, at 99%"},
 		"a loop that mostly syncs":          {func(p *Phase) { u := &p.Nodes[1]; u.LoopBusy, u.LoopSyncing, u.LogSyncing = 0.9, 0.6, 0.6 }, "is the disk of node 2, at 90%"},
@@ -78,5 +79,40 @@ func TestBottleneckIsOfTheFirstRateThatFails(t *testing.T) {
 	}
 	if !strings.Contains(page.String(), "Nodes: on other machines") || !strings.Contains(page.String(), "--require &#39;rate&gt;1&#39;") {
 		t.Error("the page does not say whose machine it names, or has a command that a shell cannot run")
+	}
+}
+
+// A node that uses little of its cores can still lack CPU. The sentence must say why, and the table must have its figures.
+func TestBottleneckExplainsAWaitForACore(t *testing.T) {
+	r := Result{Phases: []Phase{calmPhase()}}
+	p := &r.Phases[0]
+	p.OtherCores, p.Nodes[0].CoreWait, p.Nodes[1].CoreWait = 1.42, 1.06, 0.9
+	check := func(sentence, row string) {
+		t.Helper()
+		if r.FindBottleneck(); !strings.Contains(r.Bottleneck.Sentence, sentence) || !strings.Contains(fmt.Sprint(r.nodeRows()), row) {
+			t.Errorf("got %s\n%q", r.Bottleneck.Sentence, r.nodeRows())
+		}
+	}
+	check("it waited for a core that other processes used (they took 1.42 cores; it got 0.40, and waited for 1.06 more); 2 of 3 nodes waited like that.",
+		"[node 1 0.4 4 1.06 1.42 30%")
+
+	p.OtherCores, p.Nodes[1].CoreWait = 0, 0 // as for nodes on other machines
+	check("that other processes used or a quota withheld (it got 0.40 cores, and waited for 1.06 more).", "[node 1 0.4 4 1.06 30%")
+
+	p.Nodes[0].CoreWait, p.Generators[0].CoreWait = 0, 0.9
+	check("load generator itself, at 90% of its limit: it waited for a core", "[load generator 0.1 2 0.9 10%")
+}
+
+// Without a search or --target-p99, a run tests no target. It must neither miss one nor name one.
+func TestAnUntestedTargetIsNotClaimed(t *testing.T) {
+	for _, slow := range []func(*Phase){func(p *Phase) { p.delay(0, 1, 400) }, func(p *Phase) { p.Generators[0].RoundTripMs = 800 }} {
+		r, p := New("phones"), calmPhase()
+		p.Step, p.OfferedDeliveries, p.SentMs, p.DeliverMs = true, 100, &latency.Quantiles{P99: 890}, &latency.Quantiles{P99: 890}
+		slow(&p)
+		r.Phases = []Phase{p}
+		r.FindBottleneck()
+		if r.Require(nil); r.Missed != nil || r.Bottleneck.Resource != ResourceLinks || strings.Contains(r.verdict(), "target") {
+			t.Errorf("got %s", r.verdict())
+		}
 	}
 }

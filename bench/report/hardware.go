@@ -3,6 +3,7 @@ package report
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -35,22 +36,52 @@ func shellCommand(args []string) string {
 	return strings.Join(words, " ")
 }
 
-// nodeRows are the usage of each node in the phase of the bottleneck, below a row of headings.
+// nodeRows are the usage of each node in the phase of the bottleneck, below a row of headings. A generator that is the bottleneck has a row too.
 func (r *Result) nodeRows() (rows [][]string) {
 	for _, p := range r.Phases {
-		if r.Bottleneck == nil || p.Name != r.Bottleneck.Phase || len(p.Nodes) == 0 {
-			continue
-		}
-		rows = [][]string{{p.Name, "cores used", "cores available", "busiest event loop", "log syncing", "one sync", "longest round trip"}}
-		for _, u := range p.Nodes {
-			longest := 0.0
-			for _, ms := range u.RoundTripsMs {
-				longest = max(longest, ms)
-			}
-			rows = append(rows, []string{
-				u.Node, Number(u.Cores), Number(u.CoreLimit), percent(u.LoopBusy), percent(u.LogSyncing), withUnit(u.SyncMs, "ms"), withUnit(longest, "ms"),
-			})
+		if r.Bottleneck != nil && p.Name == r.Bottleneck.Phase && len(p.Nodes) > 0 {
+			rows = p.usageRows(r.Bottleneck.Node)
 		}
 	}
 	return rows
+}
+
+func (p *Phase) usageRows(bottleneck string) [][]string {
+	const otherCoresColumn = 4
+	rows := [][]string{{
+		p.Name, "cores used", "core limit", "cores waited for", "cores of other processes", "busiest event loop", "log syncing", "one sync", "longest round trip",
+	}}
+	for _, u := range p.Nodes {
+		longest := 0.0
+		for _, ms := range u.RoundTripsMs {
+			longest = max(longest, ms)
+		}
+		rows = append(rows, []string{
+			u.Node, Number(u.Cores), Number(u.CoreLimit), Number(u.CoreWait), Number(p.OtherCores),
+			percent(u.LoopBusy), percent(u.LogSyncing), withUnit(u.SyncMs, "ms"), withUnit(longest, "ms"),
+		})
+	}
+	for i, u := range p.Generators {
+		if u.Name == bottleneck {
+			rows = append(rows, []string{
+				u.Name, Number(u.Cores), Number(u.CoreLimit), Number(u.CoreWait), unlessZero(p.otherCoresOfGenerator(i), ""),
+				percent(u.LoopBusy), "", "", unlessZero(u.RoundTripMs, "ms"),
+			})
+		}
+	}
+
+	if p.OtherCores == 0 { // it is unknown for nodes on other machines
+		for i := range rows {
+			rows[i] = slices.Delete(rows[i], otherCoresColumn, otherCoresColumn+1)
+		}
+	}
+	return rows
+}
+
+// unlessZero formats a figure that is 0 if it was not measured.
+func unlessZero(v float64, unit string) string {
+	if v == 0 {
+		return ""
+	}
+	return withUnit(v, unit)
 }

@@ -91,7 +91,7 @@ type Result struct {
 
 	// phones, whose latencies and costs per message are those of the last kind of chat
 	Population       string  `json:"population,omitempty"`                  // waking or resident
-	TargetP99Ms      float64 `json:"targetP99Ms,omitempty"`                 // if the run has looked for the highest rate
+	TargetP99Ms      float64 `json:"targetP99Ms,omitempty"`                 // only if the run has tested it
 	HighestRate      float64 `json:"highestRate,omitempty"`                 // deliveries/s, see Phase.Holds
 	ConfirmedSeconds float64 `json:"highestRateConfirmedSeconds,omitempty"` // of the phase in which it held
 	AtHighest        Chat    `json:"atHighest,omitzero"`

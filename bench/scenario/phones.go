@@ -96,7 +96,8 @@ func (p *Phones) flags(fs *flag.FlagSet) {
 	fs.StringVar(&p.Chats, "chats", p.Chats, "phases to run, separated by commas: direct, groupsN for groups of N members, mixed or away; only mixed if --mix is given")
 	p.Mix = defaultMix()
 	fs.Var(&p.Mix, "mix", "`shares` of the deliveries in the phase mixed, such as direct=70,group8=20,group200=10")
-	fs.DurationVar(&p.TargetP99, "target-p99", report.DefaultTargetMs*time.Millisecond, "the latency that the highest rate must hold; without a search, it is tested at each --rate")
+	fs.DurationVar(&p.TargetP99, "target-p99", report.DefaultTargetMs*time.Millisecond,
+		"the latency that the highest rate must hold; a run without a search tests it only if this flag is given, and fails if the lowest --rate misses it")
 	p.given = func(name string) (given bool) {
 		fs.Visit(func(f *flag.Flag) { given = given || f.Name == name })
 		return given
