@@ -137,7 +137,7 @@ test("no silent surprises", async (t) => {
     await page.getByText("There is no account with the username “nobody”").waitFor();
   });
 
-  await t.test("Enter adds each typed member, known or not, and creates nothing", async () => {
+  await t.test("Enter adds each typed member, known or not, and neither removes one nor creates the group", async () => {
     await ann.button("New chat").click();
     await ann.button("New group").click();
     await page.getByLabel("Group name").fill("Choir");
@@ -148,6 +148,12 @@ test("no silent surprises", async (t) => {
       await page.keyboard.press("Enter");
     }
     await panel.locator(".chip").nth(3).waitFor();
+    for (const picked of ["ben", "Dan"]) {
+      await page.keyboard.type(picked);
+      await page.keyboard.press("Enter");
+      await until("the empty field", async () => (await panel.getByRole("searchbox").inputValue()) === "");
+      assert.equal(await panel.locator(".chip").count(), 4, `${picked} stays picked`);
+    }
     await panel.getByRole("checkbox").first().press("Enter");
     await look(ann, "members");
     await ann.button("Create group").click();
@@ -211,6 +217,7 @@ test("no silent surprises", async (t) => {
     await phone.page.getByText("Approve this device on another of yours").waitFor();
     await askToUnlink(phone);
     await loss.getByText("first approve this browser").waitFor();
+    await loss.getByText("your safety number has changed").waitFor();
     await look(phone, "only copy");
     await phone.button("Cancel").click();
     await phone.button("Back").click();

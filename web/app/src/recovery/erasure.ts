@@ -27,6 +27,7 @@ export function confirmLoss(): Promise<boolean> {
     t("A device that is logged out erases its chats."),
     t("This browser lacks your earlier chats, so that may be the only copy. Without a recovery key, you lose them for good."),
     awaitsApproval() && t("To keep them, first approve this browser on your other device."),
+    awaitsApproval() && t("If you have no approved device left and no recovery key, your account gets new keys, and your contacts see that your safety number has changed."),
   ];
   return confirm(t("Erase the only copy of your chats?"), text.filter(Boolean).join(" "), t("Erase the chats"));
 }

@@ -35,7 +35,7 @@ export function Forward({ messages, onSend }: { messages: Message[]; onSend?: ()
   };
   return (
     <Dialog title={plural(messages.length, "Forward message to", "Forward {count} messages to")} class="forward">
-      <Picker filter={(id) => !whyReadOnly(id)} onPick={toggle} chosen={chosen} full={chosen.length >= mostChats} />
+      <Picker filter={(id) => !whyReadOnly(id)} empty={t("There is no chat to forward to.")} onPick={toggle} chosen={chosen} full={chosen.length >= mostChats} />
       <div class="forward-bar">
         <p class="row-text">
           {chosen.length > 0 && <span data-chosen>{names}</span>}

@@ -12,6 +12,8 @@ const maxListed = 50;
 
 interface PickerProps {
   filter: (id: string) => boolean;
+  /** Shown if there is nothing to pick, even without a search. */
+  empty: string;
   onPick: (id: string) => void;
   /** With this, each row has a checkbox, and `onPick` is also called to clear one. */
   chosen?: string[];
@@ -20,7 +22,7 @@ interface PickerProps {
 }
 
 /** Picks among the user's conversations and contacts, without the requests that the user has not accepted. */
-export function Picker({ filter, onPick, chosen, full }: PickerProps) {
+export function Picker({ filter, empty, onPick, chosen, full }: PickerProps) {
   const [query, setQuery] = useState("");
   const words = searchWords(query);
   const all = new Set([...chatList.value.map(({ id }) => id).filter((id) => !isStranger(id)), ...plugins.contacts()]);
@@ -51,7 +53,7 @@ export function Picker({ filter, onPick, chosen, full }: PickerProps) {
             )}
           </li>
         ))}
-        {found.length === 0 && <li class="hint padded">{t("Nothing found.")}</li>}
+        {found.length === 0 && <li class="hint padded">{words.length === 0 ? empty : t("Nothing found.")}</li>}
       </ul>
     </div>
   );

@@ -79,7 +79,7 @@ export function ShareContact({ chat }: { chat: string }) {
   if (!card) {
     return (
       <Dialog title={t("Send a contact")}>
-        <Picker filter={(id) => !isGroup(id)} onPick={(user) => setCard({ user, name: nameOf(user), phone: "", email: "" })} />
+        <Picker filter={(id) => !isGroup(id)} empty={t("There is no contact to choose from.")} onPick={(user) => setCard({ user, name: nameOf(user), phone: "", email: "" })} />
         <button type="button" class="button" onClick={() => setCard({ name: "", phone: "", email: "" })}>
           {t("Someone else")}
         </button>

@@ -40,7 +40,7 @@ function Choice({ share }: { share?: Share }) {
   return (
     <>
       <p class="hint ellipsis" dir="auto">{summary.slice(0, 200)}</p>
-      <Picker filter={(chat) => !whyReadOnly(chat)} onPick={(chat) => compose(chat, share)} />
+      <Picker filter={(chat) => !whyReadOnly(chat)} empty={t("There is no chat to send to.")} onPick={(chat) => compose(chat, share)} />
     </>
   );
 }
