@@ -1,0 +1,1 @@
+export{xi as countStored}from"./main-X0uW2tHY.js";

@@ -1,1 +1,0 @@
-export{xi as countStored}from"./main-C0UZeqs9.js";

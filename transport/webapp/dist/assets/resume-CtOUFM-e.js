@@ -1,1 +1,0 @@
-import{DeleteAccount as e}from"./account-DBtHO670.js";import{Fr as i,Yn as r}from"./main-C0UZeqs9.js";import{n,t}from"./provider-B_-SlMF4.js";async function a(a){let o=n();o?.attempt?.purpose===`delete`&&r(i(e,{issuerToken:(await t(a,o)).issuerToken}))}export{a as resume};

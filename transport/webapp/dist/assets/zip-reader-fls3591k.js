@@ -1,1 +1,0 @@
-export{I as ZipReader,L as getEntryDataDescriptorLength}from"./zip-DYuq-A40.js";
