@@ -19,6 +19,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"log"
 	"log/slog"
 	"os"
 	"os/signal"
@@ -96,6 +97,7 @@ func usage() string {
 }
 
 func main() {
+	log.SetOutput(libraryLog{os.Stderr})
 	if runsNode(os.Args[1:]) {
 		preferChaCha20()
 	}

@@ -99,35 +99,21 @@ func onlyLoopback(_, address string, _ syscall.RawConn) error {
 	return nil
 }
 
-// Do sends a request and reads a response of at most the given size. The error omits the URL, whose
-// query may hold a secret.
+// Do sends a request and reads a response of at most the given size. Its errors have passed [Redact].
 func Do(client *http.Client, request *http.Request, most int64) (*http.Response, []byte, error) {
 	response, err := client.Do(request)
 	if err != nil {
-		return nil, nil, withoutURL(err)
+		return nil, nil, Redact(err)
 	}
 	defer response.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(response.Body, most+1))
 	switch {
 	case err != nil:
-		return nil, nil, fmt.Errorf("read the response: %w", withoutURL(err))
+		return nil, nil, fmt.Errorf("read the response: %w", Redact(err))
 	case int64(len(body)) > most:
 		return nil, nil, fmt.Errorf("%w: more than %d bytes", ErrLong, most)
 	}
 	return response, body, nil
-}
-
-// withoutURL is the error without the URL around it.
-func withoutURL(err error) error {
-	var late interface{ Timeout() bool }
-	if errors.As(err, &late) && late.Timeout() {
-		return fmt.Errorf("request timed out: %w", context.DeadlineExceeded)
-	}
-	var of *url.Error
-	if errors.As(err, &of) {
-		return of.Err
-	}
-	return err
 }
 
 // Try sends a receiver of signed requests an empty one without a signature, through the code that will call
@@ -140,7 +126,7 @@ func Try(ctx context.Context, address string, send func(*http.Request) (*http.Re
 	}
 	response, err := send(request)
 	if err != nil {
-		return withoutURL(err)
+		return Redact(err)
 	}
 	defer response.Body.Close()
 

@@ -172,11 +172,11 @@ func (f *fcm) accessToken(ctx context.Context) (string, error) {
 	if t.usable(f.now()) {
 		return t.text, nil
 	}
-	client := *f.client
-	client.Transport = withContext{ctx, f.client.Transport}
+	client, transport := *f.client, &loginTransport{ctx: ctx, next: f.client.Transport}
+	client.Transport = transport
 	fresh, err := f.login.TokenSource(context.WithValue(ctx, oauth2.HTTPClient, &client)).Token()
 	if err != nil {
-		return "", err
+		return "", cmp.Or(transport.err, err)
 	}
 	t = cachedToken{fresh.AccessToken, f.now().Add(time.Until(fresh.Expiry)).Add(-fcmTokenMargin)}
 	return t.text, nil
@@ -204,12 +204,15 @@ func (f *fcm) loginFailure(err error) Result {
 	return answer{status: refusal.Response.StatusCode, retryAfter: retryAfter(refusal.Response, f.now())}.result(body.Error)
 }
 
-// withContext cancels the requests of package oauth2, which makes them without a context.
-type withContext struct {
+// loginTransport serves package oauth2, which makes its request without a context, and keeps only the text of an error.
+type loginTransport struct {
 	ctx  context.Context
 	next http.RoundTripper
+	err  error // of the last request
 }
 
-func (w withContext) RoundTrip(r *http.Request) (*http.Response, error) {
-	return w.next.RoundTrip(r.WithContext(w.ctx))
+func (l *loginTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := l.next.RoundTrip(r.WithContext(l.ctx))
+	l.err = err
+	return response, err
 }

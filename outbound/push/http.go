@@ -10,11 +10,12 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/url"
+	"slices"
 	"time"
 
 	"github.com/rookery-im/rookery/internal/domain/job"
 	"github.com/rookery-im/rookery/internal/domain/limits"
+	"github.com/rookery-im/rookery/outbound/callout"
 )
 
 // newClient returns a client that keeps its connections, as Apple and Google ask, and follows no redirect.
@@ -78,8 +79,8 @@ func (a answer) result(reason string) Result {
 		return Result{Outcome: Sent}
 	}
 	err := fmt.Errorf("the service answered with status %d", a.status)
-	if reason != "" {
-		err = fmt.Errorf("%w: %.64s", err, reason)
+	if slices.Contains(knownReasons, reason) {
+		err = fmt.Errorf("%w: %s", err, reason)
 	}
 	if a.status == http.StatusRequestTimeout || a.status == http.StatusTooManyRequests || a.status/100 == 5 {
 		return Result{Outcome: Retry, RetryAfter: a.retryAfter, Err: err}
@@ -87,14 +88,11 @@ func (a answer) result(reason string) Result {
 	return Result{Outcome: Refused, Err: err}
 }
 
-// unanswered classifies the error of a request. It removes the URL, which holds the device's secret.
+// unanswered classifies the error of a request. It removes the URL, which holds the device's secret, and any quoted response.
 func unanswered(err error) Result {
-	if withURL, ok := errors.AsType[*url.Error](err); ok {
-		err = withURL.Err
-	}
+	err = callout.Redact(err)
 	if errors.Is(err, errPrivate) || errors.Is(err, errHTTP) {
 		return Result{Outcome: Forbidden, Err: err}
 	}
-	// An endpoint that does not speak HTTP has its answer quoted in the error.
-	return Result{Outcome: Retry, Err: fmt.Errorf("%.200s", err.Error())}
+	return Result{Outcome: Retry, Err: err}
 }

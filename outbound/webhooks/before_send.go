@@ -22,6 +22,7 @@ import (
 	"github.com/rookery-im/rookery/internal/domain/limits"
 	"github.com/rookery-im/rookery/internal/plaintext"
 	"github.com/rookery-im/rookery/moderation/review"
+	"github.com/rookery-im/rookery/outbound/callout"
 	"github.com/rookery-im/rookery/outbound/streak"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
@@ -159,7 +160,7 @@ func (h *BeforeSend) call(e envelope) (a answer, err error) {
 	}
 	response, err := h.transport.RoundTrip(request)
 	if err != nil {
-		return a, err
+		return a, callout.Redact(err)
 	}
 	defer response.Body.Close()
 	body, err = io.ReadAll(io.LimitReader(response.Body, limits.BeforeSendResponse))
@@ -167,7 +168,7 @@ func (h *BeforeSend) call(e envelope) (a answer, err error) {
 	var verdict struct{ Allow any } // decoding another type into a *bool would leave it false
 	switch {
 	case err != nil:
-		return a, err
+		return a, callout.Redact(err)
 	case response.StatusCode/100 != 2:
 		return a, fmt.Errorf("the answer has the status %d", response.StatusCode)
 	case string(bytes.TrimSpace(body)) == `{"allow":true}`: // nearly every answer, and decoding would grow the goroutine's stack
@@ -175,8 +176,10 @@ func (h *BeforeSend) call(e envelope) (a answer, err error) {
 	case json.Unmarshal(body, &verdict) != nil || verdict.Allow != true && verdict.Allow != false:
 		return a, errors.New(`the answer is not a JSON object with "allow": true or false`)
 	}
-	err = json.Unmarshal(body, &a)
-	return a, err
+	if json.Unmarshal(body, &a) != nil { // the decoder's error can quote a value
+		return a, errors.New(`the answer's "payload" is not a base64 string, or its "reason" is not a string`)
+	}
+	return a, nil
 }
 
 // failed returns the verdict of OnFailure.

@@ -105,10 +105,10 @@ func (s *Sender) post(ctx context.Context, address string, j job.Job) job.Result
 		return job.Result{Outcome: job.Drop, Err: err}
 	}
 
-	// Unlike a Client, a Transport follows no redirects and leaves the URL out of its errors.
+	// Unlike a Client, a Transport follows no redirects.
 	response, err := s.transport.RoundTrip(request)
 	if err != nil {
-		return job.Result{Outcome: job.Retry, Blame: blameError(err), Err: fmt.Errorf("post to webhook-url: %w", err)}
+		return job.Result{Outcome: job.Retry, Blame: blameError(err), Err: fmt.Errorf("post to webhook-url: %w", callout.Redact(err))}
 	}
 	_, _ = io.CopyN(io.Discard, response.Body, limits.WebhookResponse) // only so that the connection is reused
 	response.Body.Close()
