@@ -19,7 +19,7 @@ func (n *Node) openObserver() error {
 		Shards:      ledShards{n.shardLoops, n.routing.shardOf},
 		Connections: n.loops.walkConnections,
 		Diagnostics: newCollector(n),
-		SlowSends:   n.slowSends, Leader: n.first.leaderOf, Usage: newUsageMeter(n).Measure,
+		SlowSends:   n.slowSends, Succession: n.first.successionOf, Usage: newUsageMeter(n).Measure,
 		Call: func(ctx context.Context, node, path string) (io.ReadCloser, error) {
 			return n.media.CallActors(ctx, node, path) // it is opened later
 		},

@@ -9,6 +9,7 @@ import (
 	"github.com/rookery-im/rookery/cluster/shard"
 	"github.com/rookery-im/rookery/internal/domain/limits"
 	"github.com/rookery-im/rookery/internal/domain/slowsend"
+	"github.com/rookery-im/rookery/node/internal/observer"
 )
 
 // sampleWaits records what the loop's shards have waited for since the last round, which ended at idleSince.
@@ -20,7 +21,10 @@ func (l *loop) sampleWaits(idleSince time.Time, timeout time.Duration) {
 		return
 	}
 	l.due.waits = l.polled
-	stalled := l.polled.Sub(previous) > timeout+limits.LoopStall
+	stalled := !previous.IsZero() && l.polled.Sub(previous) > timeout+limits.LoopStall
+	if stalled {
+		l.node.slowSends.Extend(slowsend.Wait{Part: slowsend.Queue, Shard: observer.OwnStalls, Began: previous, Ended: l.polled}, nil)
+	}
 
 	for _, g := range l.replicas.RaftGroups() {
 		if !g.Leading() || g.ID() == placement.Control {
@@ -51,15 +55,15 @@ func (l *loop) awaitedPeers(g *shard.RaftGroup) (peers slowsend.Peers) {
 	return peers
 }
 
-// leaderOf returns the number of the node that leads a shard or led it last, or 0. Any goroutine but the loop may call it.
-func (l *loop) leaderOf(ctx context.Context, shard uint32) uint16 {
-	leader := make(chan uint16, 1)
+// successionOf returns a shard's latest change of leader. Any goroutine but the loop may call it.
+func (l *loop) successionOf(ctx context.Context, shard uint32) route.Succession {
+	found := make(chan route.Succession, 1)
 	err := l.call(ctx, func() error {
-		l.node.routing.hub.With(func(x *route.Router) { leader <- x.LastLeader(shard) })
+		l.node.routing.hub.With(func(x *route.Router) { found <- x.Succession(shard) })
 		return nil
 	})
 	if err != nil {
-		return 0
+		return route.Succession{}
 	}
-	return <-leader
+	return <-found
 }

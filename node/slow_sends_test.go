@@ -244,7 +244,11 @@ func TestSlowSendsInACluster(t *testing.T) {
 func TestSlowSendsThatFail(t *testing.T) {
 	t.Parallel()
 	var verdict atomic.Value
+	var stallInHook atomic.Pointer[Node]
 	backend := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if n := stallInHook.Swap(nil); n != nil {
+			n.first.conns.Post(func() { <-delayEnd() })
+		}
 		if answer := verdict.Swap(""); answer != "" {
 			<-delayEnd()
 			fmt.Fprint(w, answer)
@@ -265,6 +269,9 @@ func TestSlowSendsThatFail(t *testing.T) {
 	lines.expect(t, "count=1 cause=hook outcome=sent via=websocket !peer !bob !ann", ann.bySocket(toBob, func() { verdict.Store(`{"allow":true}`) }))
 	lines.expect(t, "cause=hook outcome=permission_denied via=rest !peer", ann.byREST(toBob, func() { verdict.Store(`{"allow":false}`) }))
 	lines.expect(t, "cause=hook outcome=permission_denied via=websocket", ann.bySocket(toBob, func() { verdict.Store(`{"allow":false}`) }))
+
+	// A node that stalls while the hook decides does not blame the hook.
+	lines.expect(t, "cause=queue outcome=sent !peer", ann.bySocket(toBob, func() { stallInHook.Store(n) }))
 
 	// A single node has no followers to blame, not even for the end of a sync.
 	lines.expect(t, "cause=sync replication=0s !peer", ann.bySocket(toBob, func() { delaySyncs(n) }))

@@ -48,6 +48,8 @@ type leadership struct {
 	learned     time.Time // when the term became known
 	node        uint16    // 0 if the term's leader is unknown
 	exited      uint16    // the term's leader, if its process was reported to have exited
+	elected     uint16    // the term's leader, even after it has stopped leading
+	former      uint16    // elected in the previous known term
 	left        bool      // the term's leader has stepped down, so the term stays leaderless
 	changed     bool      // since TakeLeaderChanges
 	unreachable bool      // reported by Unreachable and not confirmed since
@@ -149,6 +151,9 @@ func (d *Directory) learn(shard uint32, node uint16, term uint64) bool {
 		return false
 	}
 	l := &d.shards[shard]
+	if term > l.term {
+		l.former, l.elected = l.elected, node
+	}
 	if term > l.term || l.node == 0 && !l.left {
 		if l.term != 0 { // otherwise no session can have attached yet
 			l.changed, d.dirty = true, true
@@ -279,6 +284,21 @@ func (d *Directory) LastOrExited(shard uint32) uint16 {
 		return 0
 	}
 	return cmp.Or(d.shards[shard].node, d.shards[shard].exited)
+}
+
+// Succession is a shard's latest change of leader. A node number is 0 if the node is unknown.
+type Succession struct {
+	Leader uint16    // leads the shard, or led it last
+	Former uint16    // led the previous term
+	At     time.Time // when the new term became known
+}
+
+// Succession returns a shard's latest change of leader.
+func (d *Directory) Succession(shard uint32) Succession {
+	if !d.has(shard) {
+		return Succession{}
+	}
+	return Succession{Leader: d.LastOrExited(shard), Former: d.shards[shard].former, At: d.shards[shard].learned}
 }
 
 // Leader returns the node to send a shard's requests to. The result is false if the

@@ -120,3 +120,16 @@ func TestDirectoryNodes(t *testing.T) {
 		t.Errorf("nodes %v, want %v", got, want)
 	}
 }
+
+// The former leader stays known although the shard had no leader for a while.
+func TestSuccession(t *testing.T) {
+	start := time.Unix(1_700_000_000, 0)
+	d := NewDirectory(1, start)
+	d.Confirm(1, 3, 5, start)
+	d.Resign(1, 3, 5)
+	d.Confirm(1, 2, 6, start.Add(time.Second))
+	d.Confirm(1, 2, 6, start.Add(time.Minute))
+	if got := d.Succession(1); got != (Succession{Leader: 2, Former: 3, At: start.Add(time.Second)}) {
+		t.Errorf("got %+v", got)
+	}
+}

@@ -405,12 +405,13 @@ func (x *Router) Leader(shard uint32) (node uint16, term uint64, ok bool) {
 	return x.directory.Leader(shard, x.cfg.Now())
 }
 
-// LastLeader returns the node that leads the shard or led it last, or 0.
-func (x *Router) LastLeader(shard uint32) uint16 {
+// Succession returns a shard's latest change of leader.
+func (x *Router) Succession(shard uint32) Succession {
+	s := x.directory.Succession(shard)
 	if node, _, ok := x.Leader(shard); ok {
-		return node
+		s.Leader = node
 	}
-	return x.directory.LastOrExited(shard)
+	return s
 }
 
 // Suspect reports whether a connection is on another node that has sent no heartbeat

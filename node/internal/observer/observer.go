@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/cluster/route"
 	"github.com/rookery-im/rookery/internal/domain/limits"
 	"github.com/rookery-im/rookery/internal/domain/observe"
 	"github.com/rookery-im/rookery/internal/domain/slowsend"
@@ -43,9 +44,10 @@ type Config struct {
 	Diagnostics diagnostics.Collector
 	// Usage measures this node's disk and memory.
 	Usage func(context.Context) (observe.Usage, error)
-	// SlowSends has this node's slow sends and long waits. Leader returns a shard's leader, or 0.
+	// SlowSends has this node's slow sends and long waits.
 	SlowSends *slowsend.Recorder
-	Leader    func(ctx context.Context, shard uint32) uint16
+	// Succession returns a shard's latest change of leader.
+	Succession func(ctx context.Context, shard uint32) route.Succession
 	// Call gets a path from another node's Handler.
 	Call func(ctx context.Context, node, path string) (io.ReadCloser, error)
 }

@@ -42,7 +42,7 @@ func (o *Observer) LogSlowSends(ctx context.Context, log *slog.Logger) {
 func (o *Observer) describeSend(ctx context.Context, view *control.View, s slowsend.Send) []any {
 	ctx, cancel := context.WithTimeout(ctx, limits.SlowSendsAnswer)
 	defer cancel()
-	var sender slowsend.Leg
+	var sender leg
 	var asking sync.WaitGroup
 	via := "websocket"
 	if s.From != "" {
@@ -52,7 +52,7 @@ func (o *Observer) describeSend(ctx context.Context, view *control.View, s slows
 	recipient := o.fetchLeg(ctx, view, s.To, s.Began)
 	asking.Wait()
 
-	e := slowsend.Explain(s, sender, recipient)
+	e := explainSend(s, o.cfg.SlowSends.Waits(OwnStalls, "", s.Began, time.Now()), sender, recipient)
 	attrs := []any{"slowest", s.Took().Round(time.Millisecond), "cause", string(e.Cause)}
 	for _, part := range slowsend.Parts {
 		attrs = append(attrs, string(part), e.Times[part].Round(time.Millisecond))
@@ -92,9 +92,10 @@ func distinct(numbers []uint16) []uint16 {
 
 // fetchLeg collects the waits of an actor since some time.
 // It asks every replica, because the leader may have changed during the send.
-func (o *Observer) fetchLeg(ctx context.Context, view *control.View, actor string, since time.Time) (leg slowsend.Leg) {
+func (o *Observer) fetchLeg(ctx context.Context, view *control.View, actor string, since time.Time) (leg leg) {
 	leg.Shard = placement.ShardOf(actor, view.Shards)
-	leg.Leader = o.cfg.Leader(ctx, leg.Shard)
+	leg.succession = o.cfg.Succession(ctx, leg.Shard)
+	leg.Leader = leg.succession.Leader
 	nodes := distinct(slices.Concat(view.Of(leg.Shard), []uint16{leg.Leader}))
 
 	answers := make([]answer[[]slowsend.Wait], len(nodes))

@@ -1,0 +1,85 @@
+package observer
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/rookery-im/rookery/cluster/placement"
+	"github.com/rookery-im/rookery/cluster/route"
+	"github.com/rookery-im/rookery/internal/domain/slowsend"
+)
+
+// OwnStalls is the shard under which a node records the stalls of its loops, whether or not they lead a shard.
+// No actor is in that shard.
+const OwnStalls = placement.Control
+
+// stallShare is the fraction of a send's queue time for which a leader must have stalled to be blamed.
+// The rest can be the election or the retry that the stall has caused.
+const stallShare = 4
+
+// leg adds the gateway's knowledge of a shard's leaders to what the replicas have reported.
+type leg struct {
+	slowsend.Leg
+	succession route.Succession
+}
+
+// explainSend is slowsend.Explain, corrected for the gateway's own stalls and for changes of leader.
+func explainSend(s slowsend.Send, ownStalls []slowsend.Wait, sender, recipient leg) slowsend.Explanation {
+	// A stalled gateway cannot read the hook's response, so that time is not the hook's.
+	hookEnded := cmp.Or(s.Forwarded, s.Ended)
+	stalledInHook := covered(ownStalls, hookEnded.Add(-s.Hook), hookEnded)
+	rest := s
+	rest.Began, rest.Hook = s.Began.Add(stalledInHook), s.Hook-stalledInHook
+
+	e := slowsend.Explain(rest, sender.Leg, recipient.Leg)
+	e.Times[slowsend.Queue] += stalledInHook
+	queue := e.Times[slowsend.Queue]
+	if queue > e.Times[e.Cause] {
+		e.Cause, e.Peers = slowsend.Queue, slowsend.Peers{}
+	}
+	if e.Cause != slowsend.Queue {
+		return e
+	}
+
+	delayed := recipient
+	if e.Shard != recipient.Shard {
+		delayed = sender
+	}
+	if covered(ownStalls, s.Began, s.Ended) > queue/2 {
+		e.Peers = slowsend.Peers{}
+	} else if failed := delayed.failedLeaders(s, queue); len(failed) > 0 {
+		e.Peers = slowsend.Peers{}
+		copy(e.Peers[:], failed)
+	}
+	return e
+}
+
+// failedLeaders returns the nodes that stalled as the shard's leader during a send, or that were replaced during it.
+func (l leg) failedLeaders(s slowsend.Send, queue time.Duration) (nodes []uint16) {
+	for _, w := range l.Waits {
+		if w.Part == slowsend.Queue && covered([]slowsend.Wait{w}, s.Began, s.Ended) > queue/stallShare {
+			nodes = append(nodes, w.Node)
+		}
+	}
+
+	// A send can fail before the election ends.
+	if at := l.succession.At; at.After(s.Began) && (!at.After(s.Ended) || s.Outcome != slowsend.Sent) {
+		nodes = append(nodes, l.succession.Former)
+	}
+	return distinct(nodes)
+}
+
+// covered returns how much of the time between from and to lies in some wait. Waits may overlap,
+// because each loop records a pause of the process.
+func covered(waits []slowsend.Wait, from, to time.Time) (total time.Duration) {
+	byBegin := func(a, b slowsend.Wait) int { return a.Began.Compare(b.Began) }
+	var counted time.Duration // since from
+	for _, w := range slices.SortedFunc(slices.Values(waits), byBegin) {
+		begin, end := max(counted, w.Began.Sub(from)), min(to.Sub(from), w.Ended.Sub(from))
+		if end > begin {
+			total, counted = total+end-begin, end
+		}
+	}
+	return total
+}
