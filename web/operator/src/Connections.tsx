@@ -1,6 +1,6 @@
 import { useEffect, useState } from "preact/hooks";
 import { get, type Connection, type ConnectionList, type Result } from "./api";
-import { formatNumber, formatSize, formatUptime, sentence } from "./format";
+import { formatNumber, formatSize, formatUntrusted, formatUptime, sentence } from "./format";
 import { Card, Table, Unanswered } from "./parts";
 
 /** The parameters of GET /v1/connections. */
@@ -68,7 +68,9 @@ function Answer({ query }: { query: Query }) {
       <p class="hint">{title}: {formatNumber(total)}{shown < total && `, of which ${formatNumber(shown)} are shown`}</p>
       {counts.length > 0 && (
         <Table label={`${title} by ${query["by"]}`} columns={[`By ${query["by"]}`, "Connections"]}>
-          {counts.map((c) => <tr key={c.value}><th scope="row"><bdi>{c.value || "–"}</bdi></th><td>{formatNumber(c.connections)}</td></tr>)}
+          {counts.map((c) => (
+            <tr key={c.value}><th scope="row"><bdi class="untrusted">{formatUntrusted(c.value || "–")}</bdi></th><td>{formatNumber(c.connections)}</td></tr>
+          ))}
         </Table>
       )}
       {connections.length > 0 && (
@@ -85,18 +87,18 @@ function Answer({ query }: { query: Query }) {
 function Row({ connection: c }: { connection: Connection }) {
   return (
     <tr>
-      <th scope="row">{c.user ?? "–"}</th>
+      <th scope="row"><bdi class="untrusted">{c.user ?? "–"}</bdi></th>
       <td>{c.device ?? "–"}</td>
       <td>{c.node}</td>
       <td>{c.address ?? "–"}</td>
-      <td><bdi>{c.client ?? "–"}</bdi></td>
+      <td><bdi class="untrusted">{formatUntrusted(c.client ?? "–")}</bdi></td>
       <td>{c.transport}</td>
       <td>{formatUptime(c.ageSeconds)}</td>
       {c.closedAt ? (
         <>
           <td>{new Date(c.closedAt).toLocaleString()}</td>
           <td>{c.code}</td>
-          <td class="wraps"><bdi>{c.reason}</bdi></td>
+          <td class="wraps"><bdi>{formatUntrusted(c.reason ?? "")}</bdi></td>
         </>
       ) : <td>{formatSize(c.unsentBytes)}</td>}
     </tr>

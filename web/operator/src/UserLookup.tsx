@@ -1,7 +1,7 @@
 import { useRef, useState } from "preact/hooks";
 import { get, type Result, type User } from "./api";
 import { RecentCloses } from "./Connections";
-import { formatDate, formatNumber, formatSize, sentence } from "./format";
+import { formatDate, formatNumber, formatSize, formatUntrusted, sentence } from "./format";
 import { Card, Table, Tag } from "./parts";
 import { Purge } from "./Purge";
 
@@ -58,7 +58,7 @@ function Account({ found }: { found: User }) {
           {user.devices.map((d) => (
             <tr key={d.device}>
               <th scope="row">{d.device}</th>
-              <td><bdi>{d.name || "–"}</bdi></td>
+              <td><bdi class="untrusted">{formatUntrusted(d.name || "–")}</bdi></td>
               <td>{d.online ? <Tag tone="good">online</Tag> : formatDate(d.lastSeen)}</td>
               <td>{formatNumber(d.waiting)}</td>
               <td>{formatDate(d.linkedAt)}</td>

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Traffic } from "./api";
+import { formatUntrusted } from "./format";
 import { sampleOf } from "./samples";
 import { describeService } from "./service";
 import { classify } from "./shards";
@@ -69,4 +70,9 @@ test("a warning is shown once, with the nodes that report it", () => {
     describeWarnings([{ number: 1, warnings: [open, short] }, { number: 2 }, { number: 3, warnings: [open] }]),
     ["Each of the nodes 1, 3: it is open. Lock it.", "Node 1: history is 6m. Write mo."],
   );
+});
+
+test("a client's name cannot hide or reverse text", () => {
+  assert.equal(formatUntrusted("<b>démo 日本</b>/1"), "<b>démo 日本</b>/1");
+  assert.equal(formatUntrusted('a\u202eb\x1b\n"\u{e0001}'), String.raw`"a\u202eb\x1b\n\"\U000e0001"`);
 });

@@ -31,3 +31,15 @@ export function formatDate(time: string): string {
 export function sentence(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1) + (/[.?]$/.test(text) ? "" : ".");
 }
+
+const escapes: Record<string, string> = { '"': '\\"', "\\": "\\\\", "\n": "\\n", "\r": "\\r", "\t": "\\t" };
+
+/** Quotes a client's text as `rookery ctl` does, if it has a control or a text-direction character. */
+export function formatUntrusted(text: string): string {
+  const escaped = text.replace(/["\\]|[^\p{L}\p{M}\p{N}\p{P}\p{S}\p{Zs}]/gu, (character) => {
+    const code = character.codePointAt(0) ?? 0;
+    const [prefix, digits] = code < 0x80 ? ["\\x", 2] : code < 0x10000 ? ["\\u", 4] : ["\\U", 8];
+    return escapes[character] ?? prefix + code.toString(16).padStart(digits, "0");
+  });
+  return escaped === text ? text : `"${escaped}"`;
+}
