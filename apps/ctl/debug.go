@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io/fs"
 	"net/http"
+	"os"
 	"strings"
 
 	"github.com/rookery-im/rookery/internal/atomicfile"
@@ -23,6 +24,9 @@ func (c *call) debug(ctx context.Context) error {
 	to, err := plaintext.Path(c.backup.to)
 	if err != nil || !strings.HasSuffix(strings.ToLower(to), ".zip") {
 		return fmt.Errorf("%w: %w", ErrUsage, cmp.Or(err, errors.New("debug needs --to FILE.zip")))
+	}
+	if _, err := os.Lstat(to); err == nil {
+		return fmt.Errorf("no archive was written to %s: it exists, and is never overwritten; give each archive a name of its own", to)
 	}
 
 	zipped, err := c.download(ctx, http.MethodGet, "/v1/debug", nil)
