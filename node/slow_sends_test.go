@@ -162,7 +162,8 @@ func (s *slowSender) bySocket(to string, delay func()) func() {
 		_ = c.SetDeadline(time.Now().Add(testTimeout))
 		exchange := func(request, answer string) {
 			_, err := io.WriteString(c, request)
-			for got, n, chunk := "", 0, make([]byte, 4096); err == nil && !strings.Contains(got, answer) && !strings.Contains(got, `"error"`); {
+			for got, chunk := "", make([]byte, 4096); err == nil && !strings.Contains(got, answer) && !strings.Contains(got, `"error"`); {
+				var n int
 				n, err = c.Read(chunk)
 				got += string(chunk[:n])
 			}

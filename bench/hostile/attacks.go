@@ -62,9 +62,3 @@ func Attacks() []Attack {
 		{"giant-bodies", "limits.Body", calls(16, giants)},
 	}
 }
-
-// run runs an attack until the context ends.
-func (a Attack) run(ctx context.Context, f *Field) (*Score, error) {
-	s := &Score{}
-	return s, a.Run(ctx, f, s)
-}

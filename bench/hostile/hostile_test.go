@@ -104,7 +104,8 @@ func withstand(t *testing.T, s *server, a Attack, b bound) {
 
 	ctx, cancel := context.WithTimeout(t.Context(), b.duration())
 	defer cancel()
-	score, err := a.run(ctx, f)
+	score := &Score{}
+	err = a.Run(ctx, f, score)
 	during := pair.Lap()
 	_, most := s.memory()
 	m := s.metrics()
