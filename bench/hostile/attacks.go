@@ -1,7 +1,6 @@
 package hostile
 
 import (
-	"context"
 	"strings"
 
 	"github.com/rookery-im/rookery/internal/domain/limits"
