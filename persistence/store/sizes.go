@@ -27,13 +27,14 @@ func (o *openStores) remove(s *Store) {
 	delete(o.stores, s)
 }
 
-// tableBytes runs at each scrape, because Badger flushes and compacts when it likes.
+// tableBytes runs at each scrape, because Badger flushes and compacts when it likes. It must not call
+// DB.Tables, which reads each table's mapped index: a page fault there would hold up the collector, and so the loops.
 func (o *openStores) tableBytes() (size float64) {
 	o.mu.RLock()
 	defer o.mu.RUnlock()
 	for s := range o.stores {
-		for _, t := range s.db.Tables() {
-			size += float64(t.OnDiskSize)
+		for _, level := range s.db.Levels() {
+			size += float64(level.Size)
 		}
 	}
 	return size
