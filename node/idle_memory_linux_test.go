@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rookery-im/rookery/internal/domain/limits"
 	"github.com/rookery-im/rookery/internal/slab"
 	"github.com/rookery-im/rookery/internal/testing/waittest"
 	"github.com/rookery-im/rookery/transport/session"
@@ -39,6 +40,7 @@ func TestHeapOfIdleSession(t *testing.T) {
 	const first, counted = slab.PieceLen / 2, 2 * slab.PieceLen
 	n := startReady(t, func(c *Config) {
 		c.Shards, c.Loops, c.IdleActor = 1, 1, 100*time.Millisecond
+		c.SlowSend = time.Hour                                           // on a busy machine the ring buffer of slow waits would grow
 		c.Session.Heartbeat = c.Session.HeartbeatMax                     // pings would take buffers
 		c.Session.Limits.Hellos = session.Rate{PerSecond: 100, Burst: 1} // forgets a connect at once
 	})
@@ -46,6 +48,10 @@ func TestHeapOfIdleSession(t *testing.T) {
 	crowd := idleCrowd{t: t, node: n, sockets: make([]int, 0, first+counted)}
 	defer crowd.close()
 
+	// Each registration logs a line, and the ring buffer of recent lines grows until it is full.
+	for range limits.DebugLogBytes >> 10 {
+		n.cfg.Log.Info(strings.Repeat("x", 1<<10))
+	}
 	crowd.grow(first)
 	before := crowd.weigh()
 	crowd.grow(counted)
