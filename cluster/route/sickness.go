@@ -70,7 +70,9 @@ func (x *Router) checkHealth(load Load, sinceLast time.Duration) *wirepb.Links {
 	for _, peer := range peers {
 		l, f := x.links[peer], faults[x.self][peer]
 		// The links of a sick node fail and recover at different times. The first and the last must not turn against their healthy ends.
-		l.blamed = f != nil && !x.isSick(peer) && (l.blamed || !f.GetRecovering() && !x.unsteadyForMost(peer, peers))
+		isFaultyWithHealthyPeer := f != nil && !x.isSick(peer)
+		isOwnFaultNow := isFaultyWithHealthyPeer && !f.GetRecovering() && !x.unsteadyForMost(peer, peers)
+		l.blamed = isOwnFaultNow || isFaultyWithHealthyPeer && l.blamed
 		if l.blamed {
 			blamed++
 		}

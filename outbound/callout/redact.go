@@ -9,7 +9,11 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 )
+
+// quoteFreeOps are the operations whose errors hold only addresses, and a system error or the name of a TLS alert.
+var quoteFreeOps = []string{"dial", "read", "write", "remote error"}
 
 var (
 	errClosed    = fmt.Errorf("the server closed the connection: %w", io.ErrUnexpectedEOF)
@@ -32,8 +36,8 @@ func Redact(err error) error {
 		return fmt.Errorf("request timed out: %w", context.DeadlineExceeded)
 	case isNetwork && op.Op == "proxyconnect":
 		return fmt.Errorf("connect to the proxy: %w", Redact(op.Err))
-	case isNetwork && (op.Op == "dial" || op.Op == "read" || op.Op == "write" || op.Op == "remote error"):
-		return op // it has addresses, and an error of the system or the name of a TLS alert
+	case isNetwork && slices.Contains(quoteFreeOps, op.Op):
+		return op
 	case errors.Is(err, context.Canceled):
 		return context.Canceled
 	case errors.Is(err, ErrRedirect):
