@@ -8,14 +8,24 @@ import (
 	"github.com/rookery-im/rookery/internal/testing/waittest"
 )
 
-// A heap of idle sessions gets little room for garbage, and one that is full of pointers gets Go's default.
-func TestRoomForGarbageFollowsTheScannedHeap(t *testing.T) {
+// The garbage allowance follows the scanned heap, between a minimum and a ceiling that depends on the cores.
+func TestGarbageAllowance(t *testing.T) {
 	for _, c := range []struct {
+		name                string
 		liveMiB, scannedMiB uint64
-		percent             int
-	}{{0, 0, 100}, {50, 5, 100}, {640, 5, 11}, {1000, 50, 21}, {1000, 900, 100}, {1 << 20, 1, 1}} {
-		if got := gcPercent(c.liveMiB<<20, c.scannedMiB<<20); got != c.percent {
-			t.Errorf("%d MiB live, %d MiB scanned: GOGC is %d, want %d", c.liveMiB, c.scannedMiB, got, c.percent)
+		cores, percent      int
+	}{
+		{"an empty heap", 0, 0, 2, 100},
+		{"a small heap", 50, 5, 2, 100},
+		{"idle sessions", 640, 5, 2, 11},
+		{"a huge heap without pointers", 1 << 20, 1, 2, 1},
+		{"idle sessions with traffic", 1000, 50, 16, 21},
+		{"a burst on many cores", 1000, 900, 16, 100},
+		{"a burst on two cores", 500, 200, 2, 26},
+		{"a large scanned heap on two cores", 4000, 3600, 2, 46},
+	} {
+		if got := gcPercent(c.liveMiB<<20, c.scannedMiB<<20, c.cores); got != c.percent {
+			t.Errorf("%s: GOGC is %d, want %d", c.name, got, c.percent)
 		}
 	}
 }
