@@ -135,14 +135,17 @@ func (l *leaf) fits(space int) bool {
 }
 
 // insert inserts a row that fits and whose suffix is new.
-func (l *leaf) insert(r row) {
+func (l *leaf) insert(r row) { l.insertAt(l.from(r.suffix), r) }
+
+// insertAt is like insert, for a caller that knows the row's index.
+func (l *leaf) insertAt(i int, r row) {
 	l.own()
 	at := l.reserve(recordSize(r.suffix, r.value))
 	record := l.data[at:]
 	binary.LittleEndian.PutUint32(record[4:], uint32(len(r.value)))
 	binary.LittleEndian.PutUint16(record[8:], uint16(len(r.suffix)))
 	copy(record[recordHead+copy(record[recordHead:], r.suffix):], r.value)
-	l.slots = slices.Insert(l.slots, l.from(r.suffix), slot{at, headOf(r.suffix), tagOf(r.suffix), r.state})
+	l.slots = slices.Insert(l.slots, i, slot{at, headOf(r.suffix), tagOf(r.suffix), r.state})
 	l.rows++
 }
 
