@@ -32,23 +32,23 @@ func (l *loop) paceAccepts(signal overload.Signal) {
 func admissionProblem(gate *admission.Gate) *status.Problem {
 	if gate.Verdict().Full {
 		return &status.Problem{
-			Kind: "admission", Cause: "it refuses new clients, because the heartbeats of more would overload its CPU",
-			Next: "Its clients stay, and new ones try other nodes, so do not restart it. Add nodes or cores, or set a longer heartbeat.",
+			Kind: "admission", Cause: "it refuses new clients, because the heartbeats of more clients would overload its CPU",
+			Next: "Existing clients stay connected, and new clients try other nodes, so do not restart it. Add nodes or cores, or set a longer heartbeat.",
 		}
 	}
 	if !gate.ShutOut() {
 		return nil
 	}
 	return &status.Problem{
-		Kind: "admission", Cause: "many new clients cannot get in",
-		Next: "Clients try again, so do not restart it. If this lasts, check its accept-rate and max-connections, or add nodes; " +
+		Kind: "admission", Cause: "many new clients cannot connect",
+		Next: "Clients retry, so do not restart the node. If this persists, check its accept-rate and max-connections, or add nodes; " +
 			"rookery_transport_dropped_total shows the reason.",
 	}
 }
 
 func registerAdmissionMetrics(r prometheus.Registerer, gate *admission.Gate) {
 	r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "rookery_transport_clients_shut_out", Help: "1 while many new clients cannot get in. A flood that clients get past does not count.",
+		Name: "rookery_transport_clients_shut_out", Help: "1 while many new clients are unable to connect. It stays 0 during a connection flood if clients can still connect.",
 	}, func() float64 {
 		if gate.ShutOut() {
 			return 1
@@ -56,6 +56,6 @@ func registerAdmissionMetrics(r prometheus.Registerer, gate *admission.Gate) {
 		return 0
 	}))
 	r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "rookery_transport_heartbeat_load", Help: "Share of the busiest event loop's time that its clients' heartbeats need. From 0.6 on, the node refuses new clients. Linux only.",
+		Name: "rookery_transport_heartbeat_load", Help: "Fraction of the busiest event loop's time that is needed for client heartbeats. At 0.6 or above, the node refuses new clients. Linux only.",
 	}, func() float64 { return gate.Verdict().Load }))
 }

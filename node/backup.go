@@ -31,7 +31,7 @@ func (n *Node) openBackups() {
 		if cause == "" {
 			return nil
 		}
-		return &status.Problem{Kind: "backup", Cause: "its scheduled backup failed (" + cause + ")", Next: "Fix that cause; the node tries again within 5 minutes."}
+		return &status.Problem{Kind: "backup", Cause: "its scheduled backup failed (" + cause + ")", Next: "Fix that error; the node retries within 5 minutes."}
 	}, func() *status.Problem {
 		cause := n.backups.TakedownError()
 		if cause == "" {
@@ -39,7 +39,7 @@ func (n *Node) openBackups() {
 		}
 		return &status.Problem{
 			Kind: "takedowns", Cause: "it cannot store the list of takedowns (" + cause + ")",
-			Next: "Fix that cause, or a restore may bring files back; the node keeps trying.",
+			Next: "Fix that error, or a restore may bring back files that were taken down; the node keeps retrying.",
 		}
 	})
 }
@@ -99,7 +99,7 @@ func drainOutboxes(ctx context.Context, l *loop, snapshots map[uint32]shard.Snap
 		})
 	}
 	if err != nil {
-		return fmt.Errorf("wait for the messages that are on their way between shards: %w", err)
+		return fmt.Errorf("wait for the messages that are in transit between shards: %w", err)
 	}
 	for id, s := range snapshots {
 		if !drained[id] {

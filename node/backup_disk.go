@@ -49,7 +49,7 @@ func (s *scheduledBackups) guardDisk(plan *backup.Schedule) {
 	}
 	last, err := s.disk.dir.BackupDirectory()
 	if err != nil { // not worth refusing to start
-		s.disk.cfg.Log.Warn("cannot read where the last run kept its backups; trusting backup-to", "err", err)
+		s.disk.cfg.Log.Warn("cannot read the backup directory of the previous run; trusting backup-to", "err", err)
 	}
 	plan.Disk = &backup.Disk{
 		Dir: dir, Marked: last == plan.To,

@@ -54,7 +54,7 @@ func (d *diskSpace) problem() *status.Problem {
 			Next: "If it was moved, move it back. Otherwise stop the node, and replace it or restore a backup.",
 		}
 	case err != nil:
-		return stalledDisk("the file system of its data directory gives no answer")
+		return stalledDisk("the file system of its data directory is not responding")
 	case d.light || d.free.Load() < 0:
 		return nil
 	}
@@ -62,7 +62,7 @@ func (d *diskSpace) problem() *status.Problem {
 }
 
 func stalledDisk(cause string) *status.Problem {
-	return &status.Problem{Kind: "disk", Cause: cause, Next: "Check that disk and its mount. The node goes on by itself once the disk answers."}
+	return &status.Problem{Kind: "disk", Cause: cause, Next: "Check that disk and its mount. The node resumes automatically once the disk responds."}
 }
 
 func (d *diskSpace) level() overload.DiskLevel {
@@ -88,14 +88,14 @@ func diskProblem(free, reserve, mediaReserve int64) *status.Problem {
 	case spare < 0:
 		state = "full, so checkpoints stop"
 	case spare < mediaReserve:
-		state = fmt.Sprintf("nearly full, so it refuses media files, which must leave media-reserve (%d MiB) free too", mediaReserve>>20)
+		state = fmt.Sprintf("nearly full, so it refuses media files, which also need media-reserve (%d MiB) to stay free", mediaReserve>>20)
 	case spare < reserve:
 		state = "nearly full"
 	default:
 		return nil
 	}
 	cause := fmt.Sprintf("its disk is %s (%d MiB free, disk-reserve is %d MiB)", state, free>>20, reserve>>20)
-	return &status.Problem{Kind: "disk", Cause: cause, Next: "Free some space or enlarge the disk, but delete nothing in the data directory."}
+	return &status.Problem{Kind: "disk", Cause: cause, Next: "Free some space or enlarge the disk, but do not delete anything in the data directory."}
 }
 
 // keepFree is the least free space at which diskProblem finds nothing.
@@ -109,7 +109,7 @@ func (d *diskSpace) registerMetrics(r prometheus.Registerer) {
 		opts := prometheus.GaugeOpts{Namespace: "rookery", Subsystem: "disk", Name: name, Help: help}
 		r.MustRegister(prometheus.NewGaugeFunc(opts, value))
 	}
-	gauge("reserve_bytes", "The setting disk-reserve: with less free space, checkpoints stop.", func() float64 {
+	gauge("reserve_bytes", "Value of the disk-reserve setting. Checkpoints stop when free space falls below this value.", func() float64 {
 		return float64(d.cfg.DiskReserve)
 	})
 	gauge("free_bytes", "Free space on the file system of the data directory; NaN if it cannot be read.", func() float64 {

@@ -11,10 +11,10 @@ import (
 const (
 	waitsForBalancer = "the load balancer may need 10 s to notice the drain"
 	waitsForRoom     = "the other nodes are full; add a node, or raise their max-connections"
-	waitsForArrivals = "the clients that have left do not arrive at the other nodes; check their public-url and the load balancer"
+	waitsForArrivals = "the disconnected clients are not reconnecting to the other nodes; check those nodes' public-url and the load balancer"
 
-	lastNodeWarning = "no other node takes clients, so all clients are offline until one does"
-	overflowWarning = "drain-timeout has ended the wait for room, and %d clients were disconnected although the other nodes are full"
+	lastNodeWarning = "no other node accepts clients, so all clients are offline until one does"
+	overflowWarning = "drain-timeout expired while waiting for capacity, and %d clients were disconnected although the other nodes are full"
 )
 
 // redirectClients sends the clients away, and logs what holds that up.
@@ -47,7 +47,7 @@ func (d *drainer) logWaits(ended <-chan struct{}) {
 		}
 		if why := d.whyWaiting(); why != "" && !logged[why] {
 			logged[why] = true
-			d.log.Warn("the drain waits, and the node serves its remaining clients", "reason", why, "clients", d.loops[0].conns.Len())
+			d.log.Warn("the drain is waiting; the node keeps serving its remaining clients", "reason", why, "clients", d.loops[0].conns.Len())
 		}
 	}
 }

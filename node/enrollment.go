@@ -25,8 +25,8 @@ func (c *credentials) connectWithOwnCA(cfg *settings.Config, data *datadir.Dir, 
 			log.Info("created the cluster's certificate authority", "dir", dir)
 		}
 	case !dir.Has(enroll.CertFile):
-		return errors.New(dir.Path(enroll.CertFile) + " is missing. Only the sole node of a cluster can create it, with `rookery init`. " +
-			"Start another node as before, or with an empty data directory and --join-token")
+		return errors.New(dir.Path(enroll.CertFile) + " is missing. `rookery init` can create it only in a single-node cluster. " +
+			"Otherwise start the node as before, or with an empty data directory and --join-token")
 	case p.Init != "":
 		log.Warn("replace init-cluster with gossip in this node's settings: if its data directory were lost while the other nodes are down, it would create a second cluster")
 	}

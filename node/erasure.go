@@ -55,7 +55,7 @@ func (e *erasers) limit() time.Duration {
 func (e *erasers) open() {
 	e.started = time.Now()
 	e.passes = prometheus.NewCounterVec(prometheus.CounterOpts{
-		Namespace: "rookery", Subsystem: "store", Name: "erasures_total", Help: "Passes that erase deleted data from the log and the store, by result: done or failed.",
+		Namespace: "rookery", Subsystem: "store", Name: "erasures_total", Help: "Erasure passes, which remove deleted data from the log and the store, by result: done or failed.",
 	}, []string{"result"})
 	e.passes.WithLabelValues("done")
 	e.passes.WithLabelValues("failed")
@@ -88,8 +88,8 @@ func (e *erasers) register(r prometheus.Registerer) {
 			func() float64 { return read().Seconds() })
 	}
 	r.MustRegister(e.passes,
-		seconds("deleted_data_age_seconds", "Upper bound of the age of the oldest deleted data that is still on disk.", e.age),
-		seconds("erase_within_seconds", "The setting erase-within, which limits the age of deleted data.", e.limit))
+		seconds("deleted_data_age_seconds", "Upper bound on the age of the oldest deleted data that is still on disk.", e.age),
+		seconds("erase_within_seconds", "Value of the erase-within setting, which limits how long deleted data stays on disk.", e.limit))
 }
 
 func (e *erasers) age() (oldest time.Duration) {
@@ -108,7 +108,7 @@ func (e *erasers) problem() *status.Problem {
 	}
 	return &status.Problem{
 		Kind: "erasure", Cause: fmt.Sprintf("deleted data has stayed on its disk for longer than erase-within (%v)", e.limit()),
-		Next: "Fix the cause that its log names. If there is none, raise erase-within or use a faster disk.",
+		Next: "Fix the error shown in its log. If there is no error, raise erase-within or use a faster disk.",
 	}
 }
 

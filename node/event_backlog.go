@@ -50,7 +50,7 @@ func (d *diskSpace) backlogProblem(limiter *overload.Limiter) *status.Problem {
 	}
 	return &status.Problem{
 		Kind:  "disk",
-		Cause: fmt.Sprintf("the cluster refuses new messages, because undelivered webhook events pile up and this disk has only %d MiB free", d.free.Load()>>20),
+		Cause: fmt.Sprintf("the cluster refuses new messages, because undelivered webhook events are accumulating and this disk has only %d MiB free", d.free.Load()>>20),
 		Next:  "Repair the webhook receiver, or enlarge the disk. `rookery ctl webhooks failed` lists the events that the receiver has refused.",
 	}
 }

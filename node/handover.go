@@ -14,8 +14,8 @@ import (
 )
 
 var (
-	errDrained   = errors.New("the node is drained; `rookery ctl undrain` or a restart ends that")
-	errUndrained = errors.New("`rookery ctl undrain` has ended the drain, and the node keeps its remaining clients")
+	errDrained   = errors.New("the node is drained; `rookery ctl undrain` or a restart puts it back in service")
+	errUndrained = errors.New("`rookery ctl undrain` has cancelled the drain, and the node keeps its remaining clients")
 	errStopping  = errors.New("the node is shutting down, which cannot be undone; start it again when it has stopped")
 )
 

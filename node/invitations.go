@@ -60,7 +60,7 @@ func (i invites) siteURL() string {
 // Repeat the call after an error.
 func (n *Node) InviteFirstUser(ctx context.Context) (link string, err error) {
 	if !n.live.IsConfirmed() {
-		return "", errors.New("node: the cluster has not yet said who may register")
+		return "", errors.New("node: the cluster has not provided the registration setting yet")
 	}
 	if !n.cfg.IsGateway() || n.Registration() != string(api.Invite) {
 		return "", nil

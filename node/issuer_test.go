@@ -101,7 +101,7 @@ func TestSettingsKeepTheProvidersKeys(t *testing.T) {
 		t.Errorf("after a change of token-life: %v", err)
 	}
 	w.set(n, "issuer-audience", `"other"`)
-	if _, err := n.Identify(provider.token); err == nil || !strings.Contains(err.Error(), "another audience") {
+	if _, err := n.Identify(provider.token); err == nil || !strings.Contains(err.Error(), "audience does not match") {
 		t.Errorf("after a change of issuer-audience: %v", err)
 	}
 }

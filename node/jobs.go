@@ -22,7 +22,7 @@ func (n *Node) openJobs() error {
 			return nil
 		}
 		return &status.Problem{
-			Kind: "webhook", Cause: "it drops webhook events, because they have waited too long or too many wait",
+			Kind: "webhook", Cause: "it drops webhook events, because they have waited too long or the queue is full",
 			Next: "Check webhook-url and its receiver; the node's log has the last error.",
 		}
 	})

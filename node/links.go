@@ -28,23 +28,23 @@ func (s linkStatus) faults() (nodes, links []route.Sickness, down []uint16) {
 
 // linkSymptoms describe one faulty link.
 var linkSymptoms = map[route.Cause]string{
-	wirepb.Finding_BROKEN:   "is broken, although both run",
-	wirepb.Finding_FLAPPING: "is interrupted again and again",
-	wirepb.Finding_DELAY:    fmt.Sprintf("has a round trip of %v or more", route.SlowRoundTrip),
+	wirepb.Finding_BROKEN:   "is broken, although both nodes are running",
+	wirepb.Finding_FLAPPING: "is flapping",
+	wirepb.Finding_DELAY:    fmt.Sprintf("has a round-trip time of %v or more", route.SlowRoundTrip),
 	wirepb.Finding_LOSS:     "loses packets",
 }
 
 // sicknesses describe a sick node, and say what to check.
 var sicknesses = map[route.Cause]status.Problem{
-	wirepb.Finding_BROKEN:   {Kind: "sick-network", Cause: "are broken, although it runs", Next: "Check its network and its firewall."},
-	wirepb.Finding_FLAPPING: {Kind: "sick-network", Cause: "are interrupted again and again", Next: "Check its network, and whether its process or machine is being paused."},
-	wirepb.Finding_DELAY:    {Kind: "sick-network", Cause: fmt.Sprintf("have a round trip of %v or more", route.SlowRoundTrip), Next: "Check its network for congestion and for a changed route."},
+	wirepb.Finding_BROKEN:   {Kind: "sick-network", Cause: "are broken, although the node is running", Next: "Check its network and its firewall."},
+	wirepb.Finding_FLAPPING: {Kind: "sick-network", Cause: "are flapping", Next: "Check its network, and whether its process or machine is being paused."},
+	wirepb.Finding_DELAY:    {Kind: "sick-network", Cause: fmt.Sprintf("have a round-trip time of %v or more", route.SlowRoundTrip), Next: "Check its network for congestion and for a changed route."},
 	wirepb.Finding_LOSS:     {Kind: "sick-network", Cause: "lose packets", Next: "Check its network interface, cable and switch."},
-	wirepb.Finding_DISK:     {Kind: "sick-disk", Cause: fmt.Sprintf("its disk takes %v or more for a sync", route.SlowSync), Next: "Check its disk, and what else uses it."},
+	wirepb.Finding_DISK:     {Kind: "sick-disk", Cause: fmt.Sprintf("its disk takes %v or more per fsync", route.SlowSync), Next: "Check its disk, and what else uses it."},
 	wirepb.Finding_CPU:      {Kind: "sick-cpu", Cause: "it gets too little CPU time", Next: "Check its CPU limit, and what else runs on its machine."},
 }
 
-var leadersReturn = fmt.Sprintf("Leaders return once the fault has been absent for %v.", route.TrustedAfter)
+var leadersReturn = fmt.Sprintf("Leadership moves back once the problem has been absent for %v.", route.TrustedAfter)
 
 func (s linkStatus) problems() (all []status.Problem) {
 	_, links, down := s.faults()
@@ -58,7 +58,7 @@ func (s linkStatus) problems() (all []status.Problem) {
 		m, _ := s.routing.view().Member(l.Peers[0])
 		all = append(all, status.Problem{
 			Kind: "link", Cause: fmt.Sprintf("its link with node %d (%s) %s", l.Peers[0], m.Peer, linkSymptoms[l.Cause]),
-			Next: "Check the network and the firewalls between the two. Other nodes lead meanwhile.",
+			Next: "Check the network and the firewalls between the two nodes. Meanwhile, other nodes take over shard leadership.",
 		})
 	}
 	return all
@@ -68,7 +68,7 @@ func (s linkStatus) warnings() (all []status.Problem) {
 	_, links, _ := s.faults()
 	for _, l := range links {
 		if l.Recovering {
-			all = append(all, status.Problem{Kind: "link", Cause: fmt.Sprintf("its link with node %d was faulty a moment ago", l.Peers[0]), Next: leadersReturn})
+			all = append(all, status.Problem{Kind: "link", Cause: fmt.Sprintf("its link with node %d was faulty until recently", l.Peers[0]), Next: leadersReturn})
 		}
 	}
 	return all
@@ -83,10 +83,10 @@ func (s linkStatus) sick() (all []*controlpb.SickMember) {
 			p.Cause = fmt.Sprintf("its links with nodes %s %s", strings.ReplaceAll(strings.Trim(fmt.Sprint(n.Peers), "[]"), " ", ", "), p.Cause)
 		}
 		problem := &controlpb.Problem{
-			Kind: p.Kind, Cause: "it is sick: " + p.Cause, Next: p.Next + " Healthy nodes lead meanwhile. To move its clients too, run `rookery ctl drain` on it, or stop it.",
+			Kind: p.Kind, Cause: "it is sick: " + p.Cause, Next: p.Next + " Meanwhile, healthy nodes take over shard leadership. To move its clients too, run `rookery ctl drain` on it, or stop it.",
 		}
 		if n.Recovering {
-			problem.Cause, problem.Next = "it was sick a moment ago", leadersReturn
+			problem.Cause, problem.Next = "it was sick until recently", leadersReturn
 		}
 		all = append(all, &controlpb.SickMember{Number: uint32(n.Node), Problem: problem, Recovering: n.Recovering})
 	}

@@ -35,7 +35,7 @@ func (n *Node) makeLoops() {
 		n.cfg.Log.Info("the number of loops that own shards was fixed when the data directory was created; see docs/operators/capacity.md", "loops", max(wanted, shardLoops), "shardLoops", shardLoops)
 	}
 	busy := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "rookery_loop_busy_seconds_total", Help: "Time that an event loop did not spend waiting for input.",
+		Name: "rookery_loop_busy_seconds_total", Help: "Time that an event loop was busy, rather than waiting for input.",
 	}, []string{"loop"})
 	n.registry.MustRegister(busy)
 	for i := range max(wanted, shardLoops) {

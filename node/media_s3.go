@@ -45,9 +45,9 @@ func (b *mediaBucket) watch(ctx context.Context, live *settings.Live) {
 			continue
 		}
 
-		problem := &status.Problem{Kind: "media-store", Cause: fmt.Sprintf("it cannot use its bucket (%v)", err), Next: "Fix that cause; the node keeps trying."}
+		problem := &status.Problem{Kind: "media-store", Cause: fmt.Sprintf("it cannot use its bucket (%v)", err), Next: "Fix that error; the node keeps retrying."}
 		if b.failure.Swap(problem) == nil {
-			c.Log.Warn("cannot reach the bucket; media is unavailable until it answers", "err", err)
+			c.Log.Warn("cannot reach the bucket; media is unavailable until it responds", "err", err)
 		}
 	}
 }

@@ -29,7 +29,7 @@ func (a memberAudit) note(change control.MemberChange) {
 	case a.changes <- &change:
 	default:
 		action, target := describeChange(change)
-		a.log.Error("too many entries wait for the audit log; dropping one", "action", action, "target", target)
+		a.log.Error("the audit log's queue is full; dropping an entry", "action", action, "target", target)
 	}
 }
 

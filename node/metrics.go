@@ -29,13 +29,13 @@ func (n *Node) registerMetrics() {
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "rookery_cpu_limit_cores", Help: "Cores that the node may use: those of the machine, or its cgroup's quota if that is lower.",
+			Name: "rookery_cpu_limit_cores", Help: "CPU cores that the node may use: the machine's core count, or the cgroup quota if that is lower.",
 		}, processor.Limit),
 		prometheus.NewCounterFunc(prometheus.CounterOpts{
-			Name: "rookery_cpu_wait_seconds_total", Help: "Time that the node's threads waited for a core, because of other threads or a quota. Linux only.",
+			Name: "rookery_cpu_wait_seconds_total", Help: "Time that the node's threads waited for a CPU core, because of other threads or a CPU quota. Linux only.",
 		}, func() float64 { return processor.Waited().Seconds() }),
-		clockGauge("leapt_seconds", "How far the wall clock has jumped; 0 while it is trusted.", func() float64 { return n.clock.Jump().Seconds() }),
-		clockGauge("expiry_stopped", "1 while expiry is paused because the wall clock is not trusted, or catches up after a gap in time; /readyz gives the reason.", func() float64 {
+		clockGauge("leapt_seconds", "Size of a detected jump of the wall clock; 0 while the clock is trusted.", func() float64 { return n.clock.Jump().Seconds() }),
+		clockGauge("expiry_stopped", "1 while data expiry is paused because the wall clock is not trusted, or while expiry is catching up after a gap in time. /readyz shows the reason.", func() float64 {
 			if n.time.WhyPaused() != "" {
 				return 1
 			}

@@ -49,9 +49,9 @@ func (n *Node) serveMetrics() error {
 		return err
 	}
 
-	n.cfg.Log.Error("starting without the metrics address; the node keeps trying", "err", err)
+	n.cfg.Log.Error("starting without the metrics address; the node keeps retrying", "err", err)
 	var problem atomic.Pointer[status.Problem]
-	problem.Store(&status.Problem{Kind: "metrics", Cause: fmt.Sprintf("it serves no metrics (%v)", err), Next: "Free that address; the node keeps trying."})
+	problem.Store(&status.Problem{Kind: "metrics", Cause: fmt.Sprintf("it serves no metrics (%v)", err), Next: "Free that address; the node keeps retrying."})
 	n.checks.Add(problem.Load)
 	n.running.Go(func() {
 		defer problem.Store(nil)

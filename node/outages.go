@@ -18,7 +18,7 @@ func outage(kind, effect, setting string, err error) *status.Problem {
 	if err == nil {
 		return nil
 	}
-	return &status.Problem{Kind: kind, Cause: fmt.Sprintf("%s (%v)", effect, err), Next: "Check " + setting + ", and the service there."}
+	return &status.Problem{Kind: kind, Cause: fmt.Sprintf("%s (%v)", effect, err), Next: "Check " + setting + ", and the service that it points to."}
 }
 
 // outages has the parts that call outside services. The first loop runs its checks, and also replaces the parts.
@@ -40,9 +40,9 @@ func (o outages) ofHook() *status.Problem {
 	if c.URL == "" || o.hook.caller == nil {
 		return nil
 	}
-	effect := "it refuses sends, because its before-send hook gives no verdict"
+	effect := "it refuses sends, because its before-send hook is failing"
 	if c.OnFailure == "allow" {
-		effect = "it lets sends pass unchecked, because its before-send hook gives no verdict"
+		effect = "it accepts sends unchecked, because its before-send hook is failing"
 	}
 	return outage("before-send", effect, "before-send-url", o.hook.caller.Outage())
 }
@@ -52,16 +52,16 @@ func (o outages) ofRegistrar() *status.Problem {
 	if !ok || o.live.Load().RegistrationMode() != "webhook" {
 		return nil
 	}
-	return outage("registration", "it refuses registrations, because their webhook gives no verdict", "registration-webhook", registrar.Outage())
+	return outage("registration", "it refuses registrations, because the registration webhook is failing", "registration-webhook", registrar.Outage())
 }
 
 func (o outages) ofReceiver() *status.Problem {
 	if o.webhooks == nil || o.live.Load().Events.URL == "" {
 		return nil
 	}
-	return outage("webhook", "its webhook events wait, because their receiver does not take them", "webhook-url", o.webhooks.Outage())
+	return outage("webhook", "its webhook events are queued, because the receiver is not accepting them", "webhook-url", o.webhooks.Outage())
 }
 
 func (o outages) ofPush() *status.Problem {
-	return outage("push", "its push notifications fail", "the settings of push", o.push().Outage())
+	return outage("push", "its push notifications fail", "the push settings", o.push().Outage())
 }

@@ -130,7 +130,7 @@ func TestStatusNamesFilesThatCannotBeReadAgain(t *testing.T) {
 		writeFile(t, filepath.Join(dir, setting), "")
 	}
 	for setting := range contents {
-		awaitNamed(t, n, "warning file", "cannot read "+setting)
+		awaitNamed(t, n, "warning file", "cannot reload "+setting)
 	}
 
 	for setting := range contents {

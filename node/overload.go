@@ -78,20 +78,20 @@ func overloadProblem(limiter *overload.Limiter) *status.Problem {
 	}
 	return &status.Problem{
 		Kind: "overload", Cause: "it refuses some sends, because it or a data node is overloaded",
-		Next: "Clients send them again. If this lasts, add nodes or cores; rookery_queue_delay_seconds shows which node is behind.",
+		Next: "Clients retry those sends. If this persists, add nodes or cores; rookery_queue_delay_seconds shows which node is behind.",
 	}
 }
 
 func registerOverloadMetrics(r prometheus.Registerer, limiter *overload.Limiter, loops loopSet) {
 	r.MustRegister(
 		prometheus.NewCounterFunc(prometheus.CounterOpts{
-			Name: "rookery_sends_shed_total", Help: "Sends refused with the reason overloaded, over WebSocket and REST.",
+			Name: "rookery_sends_shed_total", Help: "Sends refused because of overload (error reason overloaded), over WebSocket and REST.",
 		}, func() float64 {
 			sends, _ := limiter.Refused()
 			return float64(sends)
 		}),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "rookery_queue_delay_seconds", Help: "How long the oldest work in this node's queues has waited; 0 while they are short.",
+			Name: "rookery_queue_delay_seconds", Help: "How long the oldest item in this node's work queues has waited; 0 while the queues are short.",
 		}, func() float64 { return loops.overload().Wait().Seconds() }),
 	)
 }

@@ -19,7 +19,7 @@ import (
 // Without spare places, each client that leaves a full node would bring the node back into the balancer.
 const sparePart = 100
 
-var errFull = errors.New("the node is full, and another has room")
+var errFull = errors.New("the node is full, and another node has capacity")
 
 // room judges whether the node takes new clients. Any goroutine may use it.
 type room struct {

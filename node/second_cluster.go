@@ -55,7 +55,7 @@ func (w *callWatcher) problem() *status.Problem {
 		return nil
 	}
 	return &status.Problem{
-		Kind: "cluster", Cause: "a node outside this cluster calls it as a member of its own",
+		Kind: "cluster", Cause: "a node of another cluster is contacting it as a member of that cluster",
 		Next: "If this node lost its data directory, stop it, move the new directory aside, and rejoin with --join-token. After a restore, stop the old nodes.",
 	}
 }
@@ -71,7 +71,7 @@ func (w *callWatcher) judge(ctx context.Context, caller string) {
 	switch users, _, f := w.users.List(listing, "", 1); {
 	case f != nil: // the shards are starting, and a member calls again
 	case len(users) > 0 || w.cfg.Place.Init == "":
-		w.cfg.Log.Warn("a node outside this cluster calls this address as a member of its own. If this node lost its data directory, it serves a second cluster: "+
+		w.cfg.Log.Warn("a node of another cluster is contacting this address as a member of that cluster. If this node lost its data directory, it serves a second cluster: "+
 			"stop it, move the new directory aside, and rejoin with --join-token. After a restore, stop the old nodes", "caller", caller)
 		w.called.Store(true)
 		pause(ctx, warnOfCallsEvery)
@@ -92,7 +92,7 @@ func (n *Node) calledWithTLS(conn net.Conn) {
 }
 
 func displace(a *agent.Agent, caller string) {
-	a.Displace(fmt.Errorf("%w: a node at %s calls this address as a member of another. Stop this node and move its data directory aside. %s",
+	a.Displace(fmt.Errorf("%w: a node at %s is contacting this address as a member of another cluster. Stop this node and move its data directory aside. %s",
 		agent.ErrDisplaced, caller, enroll.Rejoin))
 }
 

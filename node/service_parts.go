@@ -108,7 +108,7 @@ func (all serviceParts) problems() (found []status.Problem) {
 		if err := *p.err.Load(); err != nil {
 			found = append(found, status.Problem{
 				Kind: "setting", Cause: fmt.Sprintf("it cannot apply a setting of the cluster (%v)", err),
-				Next: "Restart it with what the setting needs.",
+				Next: "Restart it with the configuration that the setting requires.",
 			})
 		}
 	}

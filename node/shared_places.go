@@ -75,12 +75,12 @@ func backupsPoll(plan *backup.Schedule) time.Duration {
 func (p *places) newLease(place, name string, poll func() time.Duration, folder func(context.Context) (lease.Folder, error)) *lease.Lease {
 	saved, err := p.dir.Lease(place)
 	if err != nil { // not worth refusing to start
-		p.log.Warn("cannot read which leases are this node's", "err", err)
+		p.log.Warn("cannot read which leases belong to this node", "err", err)
 	}
 	warning := status.Problem{
 		Kind:  "copy",
-		Cause: fmt.Sprintf("it deletes nothing in %s, which a copy of it has used too, such as a clone or the run that a snapshot has undone", name),
-		Next:  fmt.Sprintf("Stop the copy for good. Deletions resume after %.0f days, or when you delete %s there.", lease.Abandoned.Hours()/24, lease.FolderOf(p.dir.Node())),
+		Cause: fmt.Sprintf("it deletes nothing in %s, because a copy of this node has also used that location (a clone, or this node before a rollback to a disk snapshot)", name),
+		Next:  fmt.Sprintf("Stop the copy permanently. Deletions resume after %.0f days, or when you delete %s there.", lease.Abandoned.Hours()/24, lease.FolderOf(p.dir.Node())),
 	}
 
 	l := lease.New(lease.Config{
@@ -107,7 +107,7 @@ func (p *places) watchMediaDisk(watcher fileWatcher) {
 	watcher.poll(func() error { // a look that hangs cannot log
 		err := p.mediaDisk.Err()
 		if err != nil && !failing {
-			p.log.Error("cannot use the disk of media files", "err", err)
+			p.log.Error("cannot use the media disk", "err", err)
 		}
 		failing = err != nil
 		return nil
@@ -121,7 +121,7 @@ func (p *places) mediaDiskProblem() *status.Problem {
 	}
 	next := "Mount the disk. If you have replaced or emptied it, create the empty file .rookery-media in media/."
 	if errors.Is(err, reread.ErrSilent) {
-		next = "Check the disk of media/ and its mount. The node uses that disk again once it answers."
+		next = "Check the disk of media/ and its mount. The node uses that disk again once it responds."
 	}
 	return &status.Problem{Kind: "media-disk", Cause: fmt.Sprintf("it stores no media files (%v)", err), Next: next}
 }

@@ -34,8 +34,8 @@ func (w fileWatcher) watch(names string, reload func() (changed bool, err error)
 			return nil
 		}
 		return &status.Problem{
-			Kind: "file", Cause: fmt.Sprintf("it cannot read %s again (%v)", names, err),
-			Next: "Fix that before the node's next start. Until then, the node uses what it last read.",
+			Kind: "file", Cause: fmt.Sprintf("it cannot reload %s (%v)", names, err),
+			Next: "Fix that error before the node restarts. Until then, the node uses the content that it last read.",
 		}
 	}
 

@@ -25,7 +25,7 @@ func (d *Device) Check(m *nodepb.Send, edits bool, past Past) *nodepb.Fault {
 	switch {
 	case !d.InOrder(m):
 		return fault.New(fault.FailedPrecondition, fault.ReasonOutOfOrder,
-			"id: an earlier send to this conversation was not accepted; send again from there")
+			"id: an earlier send to this conversation was not accepted; resend, starting with that message")
 	case edits && past.Removed(m.GetReplyTo()):
 		final = fault.TargetRemoved() // the edit would bring the content back
 	case past.ChangesFormerOwners():

@@ -40,7 +40,7 @@ func (q authorQuery) Run(rows actor.Rows) (proto.Message, error) {
 	})
 	answer := done()
 	if !found {
-		answer.Body = &nodepb.Answer_Fault{Fault: fault.New(fault.NotFound, "", "user: has written nothing that you can read")}
+		answer.Body = &nodepb.Answer_Fault{Fault: fault.New(fault.NotFound, "", "user: has sent no messages that you can read")}
 	}
 	answer.Request = q.request
 	return answer, err

@@ -29,7 +29,7 @@ func whyNotClosable(t *step) string {
 	case t.row.GetEncryptedAt() != 0:
 		return "an encrypted group cannot be closed, because its members could no longer exchange keys or delete messages; delete it instead"
 	case !t.output.Ctx.History.On():
-		return "a closed group is read from the history, and this server keeps none; its operator can turn on the setting history"
+		return "a closed group is read from the history, and this server keeps none; its operator can turn on the history setting"
 	}
 	return ""
 }

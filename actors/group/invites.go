@@ -30,7 +30,7 @@ func (t *step) createInvite(me *storepb.GroupMemberRow, m *nodepb.CreateInvite) 
 		spare := t.spareInvite(me)
 		if spare == nil {
 			return nil, fault.New(fault.FailedPrecondition, "",
-				"group: its admins hold all %d invitations that it can have", limits.GroupInvites)
+				"group: has reached the limit of %d invitations, and all were created by admins", limits.GroupInvites)
 		}
 		t.dropInvites(func(invite *storepb.GroupInviteRow) bool { return invite == spare })
 	}

@@ -233,7 +233,7 @@ func (t *step) whoReceived(me *storepb.GroupMemberRow, request, order uint64) *n
 }
 
 func notOwnMessage() *nodepb.Fault {
-	return fault.New(fault.NotFound, "", "order: it is not a stored message of yours")
+	return fault.New(fault.NotFound, "", "order: does not refer to a stored message that you sent")
 }
 
 // receiptsQuery gives the lists only if the entry is a message of the sender, or of anyone if

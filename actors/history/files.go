@@ -120,7 +120,7 @@ func (q HoldQuery) Run(rows actor.Rows) (proto.Message, error) {
 	rec := r.record(r.thread(m.GetHold().GetConversation()), m.GetHold().GetPosition())
 	answer := &nodepb.Answer{Request: q.Ask.GetRequest(), Body: &nodepb.Answer_Done{Done: &nodepb.Done{}}}
 	if rec == nil || !slices.ContainsFunc(rec.Frames(), func(e *storepb.Entry) bool { return slices.Contains(FilesOf(messageOf(e)), m.GetId()) }) {
-		answer.Body = &nodepb.Answer_Fault{Fault: fault.New(fault.NotFound, "", "id: its message is gone")}
+		answer.Body = &nodepb.Answer_Fault{Fault: fault.New(fault.NotFound, "", "id: its message no longer exists")}
 	}
 	return answer, r.err
 }

@@ -80,7 +80,7 @@ func (q *quarantine) finishDeletion(r *faultRecord, ask *nodepb.Ask, out actor.O
 	}
 	out.Lazy, out.Effects = false, append(out.Effects, answer)
 	if q.collect(r, ask.Traits(), out) {
-		q.shard.log.Warn("deleting a quarantined actor, with the steps that waited for it", "actor", r.id, "kind", r.kind.Name)
+		q.shard.log.Warn("deleting a quarantined actor, with the steps that were queued for it", "actor", r.id, "kind", r.kind.Name)
 		r.wasDeleted, r.empty, r.backoff = true, true, 0
 		q.beginTrial(r)
 	}

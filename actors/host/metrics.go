@@ -45,21 +45,21 @@ func NewMetrics(with prometheus.Registerer) *Metrics {
 	}
 	m := &Metrics{
 		Live:           gauge("live_actors", "Active actors."),
-		Hibernated:     gauge("hibernated_rows", "Hibernated actors that have an attachment or a deadline."),
-		RowBytes:       gauge("row_bytes", "Memory for the records of active and hibernated actors."),
-		OutboxDepth:    gauge("outbox_steps", "Messages to other shards that are not confirmed."),
-		quarantined:    gauge("quarantined_actors", "Actors that are quarantined after a fault, in the shards that this node leads."),
+		Hibernated:     gauge("hibernated_rows", "Hibernated actors that have an attached session or a pending deadline."),
+		RowBytes:       gauge("row_bytes", "Memory used by the in-memory records of active and hibernated actors."),
+		OutboxDepth:    gauge("outbox_steps", "Messages sent to other shards that have not been acknowledged yet."),
+		quarantined:    gauge("quarantined_actors", "Actors that are quarantined after a failure, in the shards that this node leads."),
 		Activations:    counter("activations_total", "Actors loaded from the store."),
 		Hibernations:   counter("hibernations_total", "Actors hibernated."),
 		Restarts:       counter("restarts_total", "Actors restarted after a panic."),
-		Reads:          counter("reads_total", "Batches that changed nothing and waited for a ReadIndex."),
-		Held:           counter("held_total", "Attempts to propose a batch that Raft refused."),
-		displaced:      counter("history_displaced_total", "Old messages deleted from a history at history-quota."),
+		Reads:          counter("reads_total", "Read-only batches, which waited for a Raft ReadIndex instead of a log write."),
+		Held:           counter("held_total", "Batch proposals that Raft refused."),
+		displaced:      counter("history_displaced_total", "Old messages deleted because a history reached history-quota."),
 		BatchMutations: histogram("batch_mutations", "Mutations per proposed batch.", 1, 2),
 		BatchBytes:     histogram("batch_bytes", "Bytes per proposed batch.", 64, 4),
 		Drops: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Namespace: "rookery", Subsystem: "host", Name: "drops_total",
-			Help: "Dropped work by reason: batch (lost by Raft), busy (queue full), input (actor panicked), step (for an invalid id), term (batch from another term), watch (too many watchers).",
+			Help: "Work that was dropped, by reason: batch (Raft lost the batch), busy (a queue was full), input (the actor panicked), step (a message between actors had an invalid id), term (the batch was built in another Raft term) or watch (too many watchers).",
 		}, []string{"reason"}),
 	}
 	m.dropBatch = m.Drops.WithLabelValues("batch")
@@ -71,7 +71,7 @@ func NewMetrics(with prometheus.Registerer) *Metrics {
 	byQueue := func(name, help string) *prometheus.GaugeVec {
 		return prometheus.NewGaugeVec(prometheus.GaugeOpts{Namespace: "rookery", Subsystem: "jobs", Name: name, Help: help}, []string{"queue"})
 	}
-	jobs, jobBytes := byQueue("queued", "Stored jobs of the shards that this node leads."), byQueue("queued_bytes", "Size of the stored jobs of the shards that this node leads.")
+	jobs, jobBytes := byQueue("queued", "Jobs queued in the shards that this node leads."), byQueue("queued_bytes", "Size of the jobs queued in the shards that this node leads.")
 	for q := range job.Queues {
 		m.jobs[q], m.jobBytes[q] = jobs.WithLabelValues(q.String()), jobBytes.WithLabelValues(q.String())
 	}

@@ -166,7 +166,7 @@ func (q *quarantine) begin(r *faultRecord, f *guard.Fault) {
 func (q *quarantine) end(r *faultRecord) {
 	s, followers := q.shard, r.followers
 	r.phase, r.wasDeleted, r.followers = released{}, false, nil
-	s.log.Info("an actor has left its quarantine", "actor", r.id, "kind", r.kind.Name)
+	s.log.Info("an actor was released from quarantine", "actor", r.id, "kind", r.kind.Name)
 
 	s.rewatch(r.id, "")
 	for _, conn := range followers {

@@ -103,7 +103,7 @@ func (q *queries) answer(x pending, e actor.ReadRows) {
 		q.send(to, msg)
 	case e.Conn == 0 && x.number != 0 && s.cfg.Loader.Busy():
 		var out notices.List
-		x.refuse(&out, fault.New(fault.Unavailable, "", "too many requests wait for the disk; try again"))
+		x.refuse(&out, fault.New(fault.Unavailable, "", "too many requests are waiting for the disk; try again"))
 		s.cfg.Metrics.dropBusy.Inc()
 		out.Send(s.cfg.Gateway)
 	case e.Conn == 0:

@@ -123,7 +123,7 @@ func (q *quarantine) beginEra(r *faultRecord, t *trial) {
 			return err
 		}
 		if (&storepb.Batch{Mutations: out.Mutations}).SizeVT() > limits.BatchBytes/2 {
-			return errors.New("it is too large to finish its restore in a running node; take a backup, and restore that")
+			return errors.New("it is too large for a running node to finish restoring it; take a backup, and restore from that backup")
 		}
 		return nil
 	}, func() {

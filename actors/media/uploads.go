@@ -119,12 +119,12 @@ func (u *uploads) charged(own bool, size uint64) (uint64, *nodepb.Fault) {
 		used = u.uploader.GetBytes()
 	}
 	if size > quota {
-		return 0, fault.New(fault.PayloadTooLarge, fault.ReasonMediaQuota, "body: has more than the %d bytes that a user may upload on one day", quota)
+		return 0, fault.New(fault.PayloadTooLarge, fault.ReasonMediaQuota, "body: has more than the %d bytes that a user may upload per day", quota)
 	}
 	if total := used + max(size, min(limits.MediaMinCharge, quota)); total <= quota {
 		return total, nil
 	}
-	f := fault.New(fault.RateLimited, fault.ReasonMediaQuota, "body: you have uploaded %d of the %d bytes allowed on one day; the quota starts again at midnight UTC", used, quota)
+	f := fault.New(fault.RateLimited, fault.ReasonMediaQuota, "body: you have uploaded %d of the %d bytes allowed per day; the quota resets at midnight UTC", used, quota)
 	f.RetryAfterMs = uint32(dayMillis - u.ctx.Now%dayMillis)
 	return 0, f
 }

@@ -172,7 +172,7 @@ func (u *State) request(ask *nodepb.Ask) {
 
 	switch f := u.ctx.Level.Require(h.Level, "this request"); {
 	case h.Run == nil:
-		u.fail(ask, fault.New(fault.Internal, "", "the node that holds this user does not know the request"))
+		u.fail(ask, fault.New(fault.Internal, "", "the node that holds this user does not support the request"))
 	case f != nil:
 		u.fail(ask, f)
 	default:

@@ -81,7 +81,7 @@ func (ss *sessions) attach(m *nodepb.Attach) {
 func (ss *sessions) expect(d *device, a actor.Attachment) {
 	if d.next.Conn != 0 {
 		ss.u.answers.leave(d.next.Session)
-		ss.kick(d.next, closeUnavailable, "this device connected once more; reconnect")
+		ss.kick(d.next, closeUnavailable, "this device connected again; reconnect")
 	}
 	a.Next = true
 	d.next = a

@@ -38,7 +38,7 @@ func (set Settings) Validate() error {
 	}
 	check(set.TimeToLive >= time.Millisecond, "time to live: %v is below a millisecond", set.TimeToLive)
 	check(set.MailboxEntries >= limits.SenderShare, "mailbox: %d entries are too few: a sender's share would be 0", set.MailboxEntries)
-	check(set.MailboxBytes >= limits.SenderShare*limits.Message, "mailbox: with %d bytes a sender's share does not hold the largest message", set.MailboxBytes)
+	check(set.MailboxBytes >= limits.SenderShare*limits.Message, "mailbox: with %d bytes a sender's share is smaller than the largest message", set.MailboxBytes)
 	check(set.PushDelay >= 0, "push delay: %v is negative", set.PushDelay)
 	return errors.Join(errs...)
 }

@@ -72,7 +72,7 @@ func resolveAdvertised(advertise, bound string) (string, error) {
 	}
 	ip, ok := reachable(ips, bound)
 	if !ok {
-		return "", fmt.Errorf("advertise: %s resolves to %v, where other machines cannot reach this node (it listens on %s); give an IP address instead", host, ips, bound)
+		return "", fmt.Errorf("advertise: %s resolves to %v, where other machines cannot reach this node (it listens on %s); use an IP address instead", host, ips, bound)
 	}
 	return ip.String(), nil
 }
@@ -153,11 +153,11 @@ func (a Addresses) CheckReachable(last Addresses, self control.Member, others []
 	for _, at := range []struct{ setting, next, last string }{{"gossip", gossip, lastGossip}, {"peer", peer, lastPeer}} {
 		hasTunnel := a.Advertise != "" && IsLoopback(at.last)
 		if IsLoopback(at.next) && !hasTunnel {
-			return fmt.Errorf("%s: the members on other machines cannot reach %s; give an address of this machine that they can reach", at.setting, at.next)
+			return fmt.Errorf("%s: the members on other machines cannot reach %s; use an address of this machine that they can reach", at.setting, at.next)
 		}
 	}
 	if ip, err := netip.ParseAddr(host); err == nil && !ip.IsGlobalUnicast() && !ip.IsLinkLocalUnicast() {
-		return fmt.Errorf("advertise: the members on other machines cannot reach %s; give a host that they can reach", host)
+		return fmt.Errorf("advertise: the members on other machines cannot reach %s; use a host that they can reach", host)
 	}
 
 	// Members behind one NAT share a host that none of them has, but they never share a port.
@@ -166,7 +166,7 @@ func (a Addresses) CheckReachable(last Addresses, self control.Member, others []
 		at := net.JoinHostPort(host, port)
 		i := slices.IndexFunc(others, func(m control.Member) bool { return m.Gossip == at || m.Peer == at })
 		if i >= 0 && a.Advertise != "" && host != ownHost {
-			return fmt.Errorf("advertise: %s is the address of node %d; give this node's host, or remove that node first", at, others[i].Number)
+			return fmt.Errorf("advertise: %s is the address of node %d; use this node's host, or remove that node first", at, others[i].Number)
 		}
 	}
 	return nil
@@ -178,7 +178,7 @@ func (a *Agent) AdvertiseWarning() *status.Problem {
 		return nil
 	}
 	return &status.Problem{
-		Kind: "advertise", Cause: fmt.Sprintf("it advertises its last address, %s, because the name did not resolve at its start (%v)", a.Host(), a.network.unresolved),
-		Next: "Check the name, and restart the node if its address has changed.",
+		Kind: "advertise", Cause: fmt.Sprintf("it advertises its previous address, %s, because its host name did not resolve at startup (%v)", a.Host(), a.network.unresolved),
+		Next: "Check the host name, and restart the node if its address has changed.",
 	}
 }

@@ -115,7 +115,7 @@ func (e *election) step(s membership.Survey) error {
 func (e *election) nameInUse() bool {
 	for _, m := range e.network.gossip.Members() {
 		if m.Name == e.self.Name && m.Node != e.self.ID {
-			e.admission.Wait("another node with this node-name still appears to run; each node needs its own",
+			e.admission.Wait("another node with this node-name still appears to be running; each node needs a unique name",
 				"name", m.Name, "address", m.Gossip)
 			return true
 		}

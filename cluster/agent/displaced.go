@@ -23,7 +23,7 @@ func (a *Agent) Displaced() error {
 // onClaim takes this node out of service if it is the only member of its cluster. A
 // node that has peers is taken to be in the right cluster, at a reused address.
 func (a *Agent) onClaim(c membership.Claim) {
-	a.displace(fmt.Errorf("%w, but its address belongs to node %s of cluster %s, whose members are calling it. "+
+	a.displace(fmt.Errorf("%w, but its address belongs to node %s of cluster %s, whose members are trying to connect to it. "+
 		"Restart it with the data directory that this member last used. If that is lost, restart it with an empty directory and --join, "+
 		"then run `rookery ctl node remove %[2]s`", ErrDisplaced, c.Node, c.Cluster))
 }

@@ -43,9 +43,9 @@ func (a *Agent) onCopy(witness string, older bool) {
 	if a.admission.Granted() && len(a.View().Members) > 1 {
 		return
 	}
-	evidence := "it is a copy of a node that was still running: that was connected to the member at "
+	evidence := "it is a copy of a node that was still running: the original was connected to the member at "
 	if older {
-		evidence = "it is an older copy: a later start of its node is known to the member at "
+		evidence = "it is an older copy: a later start of the same node was seen by the member at "
 	}
 	a.admission.Refuse(a.dir.RefuseAsCopy(evidence + a.network.peers[witness]))
 }
@@ -68,7 +68,7 @@ func (a *Agent) NameProblem() *status.Problem {
 		if m.Name == a.cfg.Name {
 			return &status.Problem{
 				Kind: "node-name", Cause: fmt.Sprintf("node %d has the same node-name, %q, so neither replaces the other", m.Number, m.Name),
-				Next: "Restart one of them with a name of its own, or remove one.",
+				Next: "Restart one of them with a different node-name, or remove one of them.",
 			}
 		}
 	}

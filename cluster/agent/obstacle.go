@@ -40,19 +40,19 @@ func (n *network) obstacle() (string, error) {
 		return linkObstacle(contacts, n.peerAddress())
 	}
 	slices.Sort(known)
-	remedy := "set join to the gossip address of a current one"
+	remedy := "set join to the gossip address of a current data node"
 	if n.keys.inUse() {
 		remedy += ", or " + joinAgain
 	}
 	return fmt.Sprintf("no data node of this node's cluster answers at the addresses that it knows (%s). "+
-		"A node that runs there may have another secret, or belong to another cluster: a restored cluster is a new one, "+
-		"which only a new data directory can join. Otherwise start them, or open their gossip port for TCP and UDP. "+
+		"If a node is running there, it may have a different secret or belong to another cluster. A restored cluster counts as a new cluster, and can be joined "+
+		"only with a new data directory. Otherwise start the data nodes, or open their gossip port for TCP and UDP. "+
 		"If all have moved or were replaced, %s", strings.Join(slices.Compact(known), ", "), remedy), n.gossip.DialError()
 }
 
 const noJoinAddress = "no join address answers, or none of those nodes belongs to a cluster. " +
 	"If the cluster uses join tokens, start in a new data directory with --join-token (from `rookery ctl join-token`) instead of --join. " +
-	"Otherwise start those nodes, open their gossip port for TCP and UDP, and give all the same secret"
+	"Otherwise start those nodes, open their gossip port for TCP and UDP, and give all nodes the same secret"
 
 const joinAgain = "start this node with an empty data directory and a new join token"
 
@@ -63,13 +63,13 @@ func linkObstacle(contacts []contact, own string) (string, error) {
 		switch untrusted := errors.Is(c.Err, peer.ErrUntrusted); {
 		case c.Out && !c.In:
 			return fmt.Sprintf("the node at %s does not connect to this node's peer address, %s. "+
-				"Open that TCP port, or correct peer and advertise", c.address, own), nil
+				"Open that TCP port, or correct the peer and advertise settings", c.address, own), nil
 		case c.Out, c.Err == nil, untrusted && anyOut: // a linked node will vouch for the others
 		case untrusted:
-			return "only data nodes that this node does not know answer, and it cannot check their keys. " +
-				"Start one that it knows. If all were replaced, " + joinAgain, c.Err
+			return "the only data nodes that answer are unknown to this node, so it cannot check their keys. " +
+				"Start a data node that it knows. If all of those were replaced, " + joinAgain, c.Err
 		case c.Refused || c.Advice != "":
-			return fmt.Sprintf("the link to %s is refused: %s", c.address, cmp.Or(c.Advice, "if this lasts, see that node's log")), c.Err
+			return fmt.Sprintf("the link to %s is refused: %s", c.address, cmp.Or(c.Advice, "if this persists, see that node's log")), c.Err
 		case strings.Contains(c.Err.Error(), "tls: "): // gRPC reports it as text
 			return fmt.Sprintf("TLS with the node at %s fails. Check the clocks and certificates of both nodes", c.address), c.Err
 		default:

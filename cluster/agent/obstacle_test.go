@@ -13,7 +13,7 @@ func TestLinkObstacle(t *testing.T) {
 	linked, untrusted := peer.State{Out: true, In: true}, peer.State{Err: peer.ErrUntrusted}
 	for want, states := range map[string][2]peer.State{
 		"no reachable leader":            {untrusted, linked},
-		"If all were replaced":           {untrusted, untrusted},
+		"If all of those were replaced":  {untrusted, untrusted},
 		"this node's peer address, own":  {linked, {Out: true}},
 		"not at its peer address, there": {linked, {In: true, Err: errors.New("timeout")}},
 		"refused: get a token":           {{}, {Err: peer.ErrForeignKey, Refused: true, Advice: "get a token"}},

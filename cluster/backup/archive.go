@@ -62,9 +62,9 @@ func checksum(data []byte) string { return fmt.Sprintf("%x", sha256.Sum256(data)
 func (a *archive) useKey(key string) error {
 	switch {
 	case a.Encrypted && key == "":
-		return errors.New("the backup is encrypted; give its key with --key-file")
+		return errors.New("the backup is encrypted; pass its key with --key-file")
 	case !a.Encrypted && key != "":
-		return errors.New("the backup is not encrypted, so the key cannot vouch for it; if you expect that, leave out --key-file")
+		return errors.New("the backup is not encrypted, so the key cannot authenticate it; if that is expected, omit --key-file")
 	case key == "":
 		return nil
 	}
@@ -86,7 +86,7 @@ func Save(ctx context.Context, folder Folder, key string, open func() (io.ReadCl
 
 func saveAs(ctx context.Context, id string, folder Folder, key string, open func() (io.ReadCloser, error), progress io.Writer) (Summary, error) {
 	if names, err := folder.List(ctx, 2); err != nil || len(names) > 0 && !slices.Equal(names, []string{"lost+found/"}) {
-		return Summary{}, cmp.Or(err, errors.New("it is not empty, and is never overwritten; give each backup a place of its own"))
+		return Summary{}, cmp.Or(err, errors.New("it is not empty, and is never overwritten; use a separate destination for each backup"))
 	}
 	a := &archive{manifest: manifest{Format: format, ID: id, Encrypted: key != ""}, ctx: ctx, folder: folder}
 	if err := a.useKey(key); err != nil {
@@ -117,7 +117,7 @@ func (a *archive) putManifest() error {
 		return err
 	}
 	if !a.hasParts(names) {
-		return errors.New("parts vanished from the destination while the backup was written")
+		return errors.New("parts of the backup disappeared from the destination while it was being written")
 	}
 	text, err := json.MarshalIndent(a.manifest, "", "  ")
 	if err != nil {
@@ -172,7 +172,7 @@ func Open(ctx context.Context, folder Folder, key string) (io.Reader, error) {
 	a := &archive{ctx: ctx, folder: folder}
 	text, err := a.get(manifestName, maxManifest)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("it has no %s, so it is not a backup, or one that was interrupted. If it holds several backups, name the folder of one", manifestName)
+		return nil, fmt.Errorf("it has no %s, so it is not a backup, or the backup was interrupted. If it contains several backups, specify the directory of one of them", manifestName)
 	} else if err != nil {
 		return nil, err
 	}

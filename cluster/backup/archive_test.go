@@ -73,7 +73,7 @@ func TestDamageIsRefused(t *testing.T) {
 		{"", "", "newer version", func(a *archive, _ []byte) error { a.Format++; return nil }},
 		{"", "", "valid format or id", func(a *archive, _ []byte) error { a.ID = "../" + a.ID; return nil }},
 		{"", key, "not encrypted", func(*archive, []byte) error { return nil }},
-		{key, "", "give its key", func(*archive, []byte) error { return nil }},
+		{key, "", "pass its key", func(*archive, []byte) error { return nil }},
 		{key, key, "was altered", func(a *archive, last []byte) error {
 			a.Parts[0] = a.Parts[1]
 			return a.folder.Put(a.ctx, a.partName(0), last)

@@ -65,7 +65,7 @@ func (d *Disk) check(ctx context.Context) error {
 			return nil, nil
 		}
 		if err := d.Remember(); err != nil {
-			return nil, fmt.Errorf("note its first use in the data directory: %w", err)
+			return nil, fmt.Errorf("record the first use of the backup directory in the data directory: %w", err)
 		}
 		d.Marked = true
 		return nil, nil

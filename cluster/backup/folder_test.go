@@ -41,7 +41,7 @@ func TestVanishedDestinationFails(t *testing.T) {
 	vanish := readerFunc(func([]byte) (int, error) { must(t, os.RemoveAll(dir)); return 0, io.EOF })
 	stream := io.MultiReader(bytes.NewReader(whole[:len(whole)-9]), vanish, bytes.NewReader(whole[len(whole)-9:]))
 	_, err := Save(t.Context(), Directory(dir), "", func() (io.ReadCloser, error) { return io.NopCloser(stream), nil }, io.Discard)
-	if left, _ := os.ReadDir(dir); err == nil || !strings.Contains(err.Error(), "vanished") || len(left) > 0 {
+	if left, _ := os.ReadDir(dir); err == nil || !strings.Contains(err.Error(), "disappeared") || len(left) > 0 {
 		t.Errorf("got %v, and left %v", err, left)
 	}
 }

@@ -59,12 +59,12 @@ func ParseLocation(location string) (dir string, err error) {
 	case location == "":
 		return "", errors.New("give a directory or s3://BUCKET/PREFIX")
 	case location == "-", location == "/dev/stdout", location == "/dev/stdin":
-		return "", errors.New("a backup is a folder of several files, so it cannot go through standard output or input; give a directory or s3://BUCKET/PREFIX")
+		return "", errors.New("a backup is a directory of several files, so it cannot go through standard output or input; give a directory or s3://BUCKET/PREFIX")
 	case strings.HasPrefix(location, "s3://"):
 		_, _, err := media.ParseBucketURL(location)
 		return "", err
 	case urlLike.MatchString(location):
-		return "", errors.New("the only kind of URL is s3://BUCKET/PREFIX; give that, or the path of a directory")
+		return "", errors.New("the only supported URL is s3://BUCKET/PREFIX; use that form, or the path of a directory")
 	}
 	if dir, err = plaintext.Path(location); err != nil {
 		return "", err
@@ -93,7 +93,7 @@ func (o *Options) Resolve(location string) (folder Folder, key string, err error
 			return nil, "", err
 		}
 		if len(key) < minKey {
-			return nil, "", fmt.Errorf("%s: the key needs at least %d characters; make one with `openssl rand -base64 32`", o.name("key-file"), minKey)
+			return nil, "", fmt.Errorf("%s: the key needs at least %d characters; generate one with `openssl rand -base64 32`", o.name("key-file"), minKey)
 		}
 	}
 	switch {
@@ -101,7 +101,7 @@ func (o *Options) Resolve(location string) (folder Folder, key string, err error
 		folder, err = o.bucket(plaintext.Unquote(location))
 		return folder, key, err
 	case o.Endpoint != "":
-		return nil, "", fmt.Errorf("with %s, the place must be s3://bucket or s3://bucket/prefix", o.name("s3-endpoint"))
+		return nil, "", fmt.Errorf("with %s, the location must be s3://bucket or s3://bucket/prefix", o.name("s3-endpoint"))
 	}
 	return Directory(dir), key, nil
 }
@@ -139,7 +139,7 @@ func readSecret(option, path string) (string, error) {
 	}
 	text := plaintext.Unquote(string(data))
 	if text == "" || !utf8.Valid(data) || strings.ContainsAny(text, "\r\n") {
-		return "", fmt.Errorf("%s: %s must hold the key alone, as one line of text", option, path)
+		return "", fmt.Errorf("%s: %s must contain only the key, as one line of text", option, path)
 	}
 	return text, nil
 }

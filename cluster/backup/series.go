@@ -139,7 +139,7 @@ func (s series) extend(ctx context.Context, plan Schedule, open func() (io.ReadC
 		err = fmt.Errorf("the backup is stored, but older ones cannot be deleted: %w", err)
 	}
 	if newest.missingFiles > 0 {
-		err = cmp.Or(err, fmt.Errorf("the backup lacks %d media files that could not be read", newest.missingFiles))
+		err = cmp.Or(err, fmt.Errorf("the backup is missing %d media files that could not be read", newest.missingFiles))
 	}
 	return newest, err
 }
@@ -151,7 +151,7 @@ func (s series) prune(ctx context.Context, newest stored, keep int) error {
 	all, err := s.list(ctx)
 	at := slices.IndexFunc(all, func(b stored) bool { return b.name == newest.name && !b.leftover })
 	if err != nil || at < 0 {
-		return cmp.Or(err, errors.New("the destination does not list the new one"))
+		return cmp.Or(err, errors.New("the destination does not list the new backup"))
 	}
 	var complete, kept int
 	for _, b := range slices.Concat(all[at:at+1], all[:at], all[at+1:]) {

@@ -51,9 +51,9 @@ type response struct {
 	local string // this node's end of the connection
 }
 
-var errAuthority = errors.New("the node there belongs to another cluster, or does not have the CA's key")
+var errAuthority = errors.New("the node at that address belongs to another cluster, or does not have the CA's key")
 
-var errOtherNode = errors.New("the node there belongs to another cluster, or has replaced the data node that was expected")
+var errOtherNode = errors.New("the node at that address belongs to another cluster, or has replaced the data node that was expected")
 
 // Join gets a new node's credentials from the token's cluster, and stores them with its addresses.
 // An empty gossip address gets the IP address from which the node reached the cluster, and the port of
@@ -151,7 +151,7 @@ func exchange(ctx context.Context, address string, config *tls.Config, req reque
 	case err != nil:
 		return response{}, fmt.Errorf("no response: %w", cmp.Or(ctx.Err(), err))
 	case resp.Error != "" || len(resp.Join) == 0:
-		return response{}, errors.New(cmp.Or(resp.Error, "the node knows no member yet"))
+		return response{}, errors.New(cmp.Or(resp.Error, "the node does not know any member yet"))
 	}
 	return resp, nil
 }

@@ -75,7 +75,7 @@ func (t *trust) verifyStranger(ctx context.Context, node string, key []byte) err
 	case t.lookups <- struct{}{}:
 		defer func() { <-t.lookups }()
 	case <-ctx.Done():
-		return fmt.Errorf("too many unknown nodes are calling: %w", ctx.Err())
+		return fmt.Errorf("too many unknown nodes are connecting: %w", ctx.Err())
 	}
 
 	check := &controlpb.Request_CheckKey{CheckKey: &controlpb.NodeKey{Node: node, PublicKey: key}}

@@ -27,7 +27,7 @@ const (
 
 // Rejoin tells the operator how a node returns to its cluster after the loss of its data directory.
 const Rejoin = "To rejoin, start it with --join-token from `rookery ctl join-token` on another node, in place of --init-cluster " +
-	"(with a shared secret or an offline CA: with --join). Then `rookery ctl node remove` the old member that `rookery ctl status` shows as unreachable"
+	"(with a shared secret or an offline CA: with --join). Then use `rookery ctl node remove` to remove the old member, which `rookery ctl status` shows as unreachable"
 
 // CheckVacant fails if the members of a cluster expect one of them at a peer address. A node calls
 // it before it creates a cluster there. It takes listenFor.
@@ -43,7 +43,7 @@ func (d Dir) CheckVacant(address string) error {
 		}
 		unsaved = d.Write(map[string][]byte{calledFile: []byte("A node at " + caller + " has called " + address + " as a member of its cluster.\n")})
 	}
-	return errors.Join(fmt.Errorf("refusing to create a second cluster: another node has called %s as a member of its cluster, so this node has lost its data directory. "+
+	return errors.Join(fmt.Errorf("refusing to create a second cluster: another node has contacted %s as a member of its cluster, so this node has lost its data directory. "+
 		"%s. To create a new cluster here instead, stop the old nodes and delete %s", address, Rejoin, d.Path(calledFile)), unsaved)
 }
 
@@ -57,7 +57,7 @@ func (d Dir) CheckNotSecond() error {
 	if !d.Has(secondFile) {
 		return nil
 	}
-	return fmt.Errorf("refusing to serve a second cluster: this node has lost its data directory, and has created a cluster at the address of a member of another. "+
+	return fmt.Errorf("refusing to serve a second cluster: this node has lost its data directory, and has created a cluster at the address of a member of another cluster. "+
 		"Move its data directory aside. %s. To keep the new cluster instead, stop the old nodes and delete %s", Rejoin, d.Path(secondFile))
 }
 

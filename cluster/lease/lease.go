@@ -38,7 +38,7 @@ const (
 )
 
 // ErrShared means that another copy of this node has a lease.
-var ErrShared = errors.New("another copy of this node uses the same place")
+var ErrShared = errors.New("another copy of this node uses the same storage location")
 
 var errSilent = fmt.Errorf("it has not responded for %v", pollTimeout)
 

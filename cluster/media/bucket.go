@@ -37,7 +37,7 @@ var ErrRefused = errors.New("S3 refuses the request")
 var refusals = map[string]string{
 	"NoSuchBucket":                 "the bucket does not exist",
 	"InvalidAccessKeyId":           "the access key is unknown",
-	"SignatureDoesNotMatch":        "the secret does not belong to the access key",
+	"SignatureDoesNotMatch":        "the secret does not match the access key",
 	"AccessDenied":                 "the access key needs permission to list, get, put and delete objects",
 	"AuthorizationHeaderMalformed": "the region or the access key is wrong",
 	"InvalidRegion":                "the bucket is in another region",

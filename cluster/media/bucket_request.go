@@ -81,7 +81,7 @@ func addressing(endpoint *url.URL, bucket, style string) (minio.BucketLookupType
 	case style != "host":
 		return 0, "", fmt.Errorf("the style %q is not auto, path or host", style)
 	case net.ParseIP(endpoint.Hostname()) != nil:
-		return 0, "", errors.New("the style host needs an endpoint with a name, not an IP address")
+		return 0, "", errors.New("the style host needs an endpoint with a host name, not an IP address")
 	}
 	return minio.BucketLookupDNS, bucket + "." + host, nil
 }

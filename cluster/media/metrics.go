@@ -16,7 +16,7 @@ const (
 
 func newRepairCounter(r prometheus.Registerer) *prometheus.CounterVec {
 	counter := promauto.With(r).NewCounterVec(prometheus.CounterOpts{
-		Name: "rookery_media_repairs_total", Help: "Media files that this node has fetched because they were missing or damaged, or deleted as unused.",
+		Name: "rookery_media_repairs_total", Help: "Media files that this node fetched because its copy was missing or damaged, or that it deleted because they were unused.",
 	}, []string{"cause"})
 	for _, cause := range []string{repairMissing, repairDamaged, repairUnused} {
 		counter.WithLabelValues(cause)
@@ -29,7 +29,7 @@ func registerGauges(r prometheus.Registerer, report func() *controlpb.MediaRepor
 		promauto.With(r).NewGaugeFunc(prometheus.GaugeOpts{Name: "rookery_media_" + name, Help: help}, func() float64 { return float64(value(report())) })
 	}
 	gauge("files", "Media files on this node.", (*controlpb.MediaReport).GetFiles)
-	gauge("bytes", "Size of the media files on this node, without unfinished uploads.", (*controlpb.MediaReport).GetBytes)
-	gauge("missing_files", "Media files that belong on this node, and that its last sweep could not fetch.", (*controlpb.MediaReport).GetMissing)
-	gauge("under_replicated_files", "Media files on this node that another of their nodes lacked at the last sweep.", (*controlpb.MediaReport).GetUnderReplicated)
+	gauge("bytes", "Size of the media files on this node, excluding unfinished uploads.", (*controlpb.MediaReport).GetBytes)
+	gauge("missing_files", "Media files that this node should store, but could not fetch during its last repair sweep.", (*controlpb.MediaReport).GetMissing)
+	gauge("under_replicated_files", "Media files on this node that were missing from another replica during the last repair sweep.", (*controlpb.MediaReport).GetUnderReplicated)
 }

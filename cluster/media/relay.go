@@ -36,7 +36,7 @@ func (r *replicas) firstToAnswer(nodes []string) (string, error) {
 		})
 	}
 
-	errs := []error{errors.New("none of the file's nodes answers")}
+	errs := []error{errors.New("none of the nodes that store the file responds")}
 	for range nodes {
 		a := <-answers
 		if a.err == nil {

@@ -113,7 +113,7 @@ func (s *Service) admitBacklog(ctx context.Context, row *storepb.MediaRow, b bac
 	}
 	f := s.Admit(ctx, row, b.bytes)
 	if f.GetReason() == fault.ReasonMediaQuota {
-		return fault.New(fault.RateLimited, fault.ReasonMediaQuota, "Upload-Length: with your unfinished uploads it exceeds today's quota; delete those that you will not finish")
+		return fault.New(fault.RateLimited, fault.ReasonMediaQuota, "Upload-Length: together with your unfinished uploads, this upload exceeds today's quota; delete the uploads that you will not finish")
 	}
 	return f
 }
@@ -131,7 +131,7 @@ func (s *Service) Resume(q tus.Request, body io.Reader) (tus.State, *nodepb.Faul
 	result, err := s.forward(q, body)
 	if err != nil {
 		s.cfg.Log.Debug("cannot forward a request about an upload", "node", node, "err", err)
-		return tus.State{}, fault.New(fault.Unavailable, "", "the node that keeps this upload does not answer; try again, or start a new upload")
+		return tus.State{}, fault.New(fault.Unavailable, "", "the node that stores this upload is not responding; try again, or start a new upload")
 	}
 	return result.State, result.Fault
 }

@@ -201,7 +201,7 @@ func (s *Service) diskFault(err error) *nodepb.Fault {
 		return fault.New(fault.Unavailable, fault.ReasonDiskFull, "the server has no disk space left for media")
 	}
 	if errors.Is(err, reread.ErrSilent) {
-		return fault.New(fault.Unavailable, "", "the server's disk for media gives no answer; try again")
+		return fault.New(fault.Unavailable, "", "the server's media disk is not responding; try again")
 	}
 	return fault.New(fault.Unavailable, "", "the file could not be stored durably; try again")
 }

@@ -18,8 +18,8 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 		return f.NewCounter(prometheus.CounterOpts{Namespace: "rookery", Subsystem: "membership", Name: name, Help: help})
 	}
 	return &Metrics{
-		Members: f.NewGauge(prometheus.GaugeOpts{Namespace: "rookery", Subsystem: "membership", Name: "members", Help: "Nodes that gossip considers alive, this one included."}),
-		Calls:   counter("calls_total", "Attempts to dial seeds and lost members."),
+		Members: f.NewGauge(prometheus.GaugeOpts{Namespace: "rookery", Subsystem: "membership", Name: "members", Help: "Nodes that gossip considers alive, including this node."}),
+		Calls:   counter("calls_total", "Attempts to connect to seed nodes and lost members."),
 		Refused: counter("refused_total", "Nodes refused because they belong to another cluster or use another protocol version."),
 	}
 }

@@ -38,13 +38,13 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 		byPeer:         byPeer,
 		Out:            gauge("streams_out", "Open streams to other nodes."),
 		In:             gauge("streams_in", "Open streams from other nodes."),
-		Frames:         counter("frames_total", "Reliable messages queued for other nodes."),
-		Repeated:       counter("frames_repeated_total", "Reliable messages sent again because a stream broke."),
-		Lost:           counter("frames_lost_total", "Reliable messages whose receiver restarted before it acknowledged them."),
-		UnreliableLost: counter("loose_lost_total", "Unreliable messages dropped before they were written."),
-		Full:           counter("frames_refused_total", "Reliable messages rejected because the queue was full."),
+		Frames:         counter("frames_total", "Messages queued for reliable delivery to other nodes."),
+		Repeated:       counter("frames_repeated_total", "Reliable messages that were retransmitted because a stream broke."),
+		Lost:           counter("frames_lost_total", "Reliable messages that may have been lost, because the receiving node restarted before it acknowledged them."),
+		UnreliableLost: counter("loose_lost_total", "Best-effort messages to other nodes that were dropped before they were sent."),
+		Full:           counter("frames_refused_total", "Reliable messages rejected because the send queue was full."),
 		Breaks:         counter("breaks_total", "Streams to other nodes that broke or could not be opened."),
-		Refused:        counter("callers_refused_total", "Streams from other nodes that were refused, or that may carry no data because the node is too old."),
+		Refused:        counter("callers_refused_total", "Streams from other nodes that were refused, or that are not allowed to carry data because the other node's version is too old."),
 	}
 }
 
@@ -59,9 +59,9 @@ func newPeerCollector() *peerCollector {
 		return prometheus.NewDesc("rookery_peer_"+name, help, []string{"peer"}, nil)
 	}
 	return &peerCollector{
-		sent:      desc("sent_bytes_total", "Bytes of messages and files sent to another node, by its id."),
-		received:  desc("received_bytes_total", "Bytes of messages and files received from another node, by its id."),
-		roundTrip: desc("round_trip_seconds", "Round trip to another node, by its id: the mean of the last four. Absent while the link is down."),
+		sent:      desc("sent_bytes_total", "Bytes of messages and files sent to another node, by node id."),
+		received:  desc("received_bytes_total", "Bytes of messages and files received from another node, by node id."),
+		roundTrip: desc("round_trip_seconds", "Round-trip time to another node (the mean of the last four samples), by node id. Absent while the link is down."),
 	}
 }
 

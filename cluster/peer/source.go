@@ -118,7 +118,7 @@ func (l *Links) serveStream(stream grpc.ServerStream) error {
 	if err != nil {
 		l.cfg.Metrics.Refused.Inc()
 		if errors.Is(err, ErrUnknown) { // it has the cluster's credentials, and is faster than gossip
-			l.cfg.Logger.Info("a node of the cluster calls before this one has heard of it; the link opens once it has", "from", greeting.GetFrom())
+			l.cfg.Logger.Info("a cluster node connected before gossip announced it; the link will open once gossip does", "from", greeting.GetFrom())
 		} else {
 			l.cfg.Logger.Warn("refused a link from another node", "from", greeting.GetFrom(), "err", err)
 		}

@@ -103,7 +103,7 @@ func (l *Links) serveTunnel(stream grpc.ServerStream) error {
 		return status.Error(codes.FailedPrecondition, err.Error())
 	}
 	if l.cfg.Tunneled == nil {
-		return status.Error(codes.Unimplemented, "peer: this node takes no tunnels")
+		return status.Error(codes.Unimplemented, "peer: this node does not accept tunnels")
 	}
 	if err := stream.SendMsg(&peerpb.Segment{}); err != nil {
 		return err

@@ -49,7 +49,7 @@ func (l *Links) certificateOf(stream context.Context, node string) (*x509.Certif
 			}
 		}
 	}
-	return nil, fmt.Errorf("peer: the certificate is not that of node %q", node)
+	return nil, fmt.Errorf("peer: the certificate does not belong to node %q", node)
 }
 
 // verify applies Config.Verify. Only a certificate that passes can mark its node as a gateway, or a

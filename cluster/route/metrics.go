@@ -37,9 +37,9 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 		return f.NewCounter(prometheus.CounterOpts{Namespace: "rookery", Subsystem: "route", Name: name, Help: help})
 	}
 	m := &Metrics{
-		Requests:   counter("words_total", "Actor inputs sent to other nodes."),
-		Deliveries: counter("deliveries_total", "Actor outputs sent to connections on other nodes."),
-		Refused:    counter("refused_total", "Actor inputs that another node, or the link to it, refused."),
+		Requests:   counter("words_total", "Inputs, such as requests and acks, forwarded to actors on other nodes."),
+		Deliveries: counter("deliveries_total", "Outputs of actors forwarded to client connections on other nodes."),
+		Refused:    counter("refused_total", "Inputs for actors on other nodes that were refused by the other node or by the link to it."),
 		dropped: f.NewCounterVec(prometheus.CounterOpts{
 			Namespace: "rookery", Subsystem: "route", Name: "dropped_total", Help: "Messages between nodes that were dropped, by reason.",
 		}, []string{"reason"}),

@@ -113,7 +113,7 @@ func (x *Router) checkSpeed(report *wirepb.Health, peers []uint16, load Load, pa
 		return
 	}
 	if x.slow.cause != before {
-		x.cfg.Log.Warn("this node is much slower than the others; asking them to lead", "cause", CauseName(x.slow.cause), "sync", load.Sync.Wait, "cpu_wait", load.CPU.Wait)
+		x.cfg.Log.Warn("this node is much slower than the others; asking them to take over leadership", "cause", CauseName(x.slow.cause), "sync", load.Sync.Wait, "cpu_wait", load.CPU.Wait)
 	}
 	report.Slow = &wirepb.Finding{Cause: x.slow.cause, Recovering: x.slow.recovering()}
 }

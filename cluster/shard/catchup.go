@@ -71,7 +71,7 @@ func (h *catchUps) holdLog() {
 		if h.log.Hold(c.index) {
 			return
 		}
-		h.config.Logger.Warn("cannot keep the Raft log for a replica that is catching up; it will get another snapshot. If this repeats, free space on this node's disk",
+		h.config.Logger.Warn("cannot keep the Raft log for a replica that is catching up; it will be sent another snapshot. If this repeats, free space on this node's disk",
 			"group", h.group, "node", c.node)
 		if o := h.sender.sending(h.group, c.replica); o != nil {
 			h.sender.end(o)

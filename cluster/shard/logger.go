@@ -55,7 +55,7 @@ func (l raftLogger) Panic(v ...any) { invariant.Check(false, "raft: %s", fmt.Spr
 func (l raftLogger) Panicf(format string, v ...any) {
 	if strings.HasPrefix(format, "tocommit(") && l.onLostEntries != nil { // the leader knows of entries that this replica has confirmed, and lacks
 		err := l.onLostEntries("it is an older copy, or its disk has lost synced writes")
-		l.log.Error("this node has lost log entries that it had confirmed", "err", err)
+		l.log.Error("this node has lost log entries that it had acknowledged", "err", err)
 	}
 	invariant.Check(false, "raft: %s", fmt.Sprintf(format, v...))
 }

@@ -46,13 +46,13 @@ func NewCollector(s Source) *Collector {
 	return &Collector{
 		source:          s,
 		members:         desc("members", "Members of the cluster known to this node, by state: joining, ready, leaving or lost.", "state"),
-		certExpiry:      desc("certificate_expires_timestamp_seconds", "When this node's certificate (node-cert) expires. Absent without a certificate."),
-		problems:        desc("node_problems", "Problems of this node that need the operator; `rookery ctl status` names them."),
+		certExpiry:      desc("certificate_expires_timestamp_seconds", "Expiry time of this node's certificate (node-cert). Absent if the node has no certificate."),
+		problems:        desc("node_problems", "Problems on this node that need an operator's attention. `rookery ctl status` lists them."),
 		unreachable:     desc("members_unreachable", "Other members from which this node receives no heartbeats."),
-		leaderless:      desc("shards_leaderless", "Shards with no leader known to this node. It refuses requests for their users."),
+		leaderless:      desc("shards_leaderless", "Shards for which this node knows no leader. The node refuses requests for the users of these shards."),
 		underReplicated: desc("groups_under_replicated", "Raft groups led by this node that have too few healthy replicas."),
-		sick:            desc("member_sick", "1 for each member that this node knows to be sick, by number and cause: loss, delay, flapping, broken, disk or cpu.", "member", "cause"),
-		faultyLink:      desc("link_faulty", "1 for each faulty link of this node that no sick member explains, by the other end's number and the cause: loss, delay, flapping or broken.", "member", "cause"),
+		sick:            desc("member_sick", "1 for each member that this node considers sick (up, but slow or on faulty links). The labels are the node number and the cause: loss, delay, flapping, broken, disk or cpu.", "member", "cause"),
+		faultyLink:      desc("link_faulty", "1 for each faulty link of this node, unless a sick member explains the problem. The labels are the peer's node number and the cause: loss, delay, flapping or broken.", "member", "cause"),
 	}
 }
 

@@ -111,7 +111,7 @@ func (m Member) stateProblems() []Problem {
 		next := fmt.Sprintf("Wait until its replicas have moved, or run `rookery ctl node remove %d --cancel`.", m.Number)
 		return []Problem{{Cause: "its removal has not finished", Next: next}}
 	case m.Answers && len(m.Problems) == 0 && (m.State == control.Joining.String() || m.State == control.Lost.String()):
-		return []Problem{{Kind: NotReady, Cause: "it is still " + m.State, Next: "If this lasts, check its log."}}
+		return []Problem{{Kind: NotReady, Cause: "it is still " + m.State, Next: "If this persists, check its log."}}
 	}
 	return nil
 }

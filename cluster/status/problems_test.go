@@ -26,7 +26,7 @@ func TestSummaryOfAReplicatedCluster(t *testing.T) {
 		"UNAVAILABLE: no node serves clients. Add a node":               func(v *control.View, _ Reports) { v.Members = v.Members[:3] },
 		"DEGRADED: node 3: its removal has not finished":                func(v *control.View, _ Reports) { v.Members[2].State = control.Leaving },
 		"DEGRADED: node 4: it is still joining":                         func(v *control.View, _ Reports) { v.Members[3].State = control.Joining },
-		`DEGRADED: zone "west": it is short of nodes, with 1 ready, so the loss of another zone could stop 2 Raft groups.`: func(v *control.View, _ Reports) {
+		`DEGRADED: zone "west": it has too few nodes (1 ready), so the loss of another zone could stop 2 Raft groups.`: func(v *control.View, _ Reports) {
 			v.Members[3].Zone, v.Members[3].Roles = "west", []string{control.RoleData, control.RoleGateway}
 		},
 		"DEGRADED: all data has three replicas, but 1 of 4": func(v *control.View, r Reports) {

@@ -53,7 +53,7 @@ func (rs Reports) CheckRemoval(v *control.View, m control.Member, force bool) er
 		if endangered[0] == 0 {
 			groups += ", including the meta group (group 0),"
 		}
-		return fmt.Errorf("%w: without node %d, %s would have no majority of reachable replicas. Unreachable: %s. Bring those back or replace them first. %s",
+		return fmt.Errorf("%w: without node %d, %s would have no majority of reachable replicas. Unreachable: %s. Restart or replace those nodes first. %s",
 			ErrUnsafeRemoval, m.Number, groups, rs.unreachable(v), confirm)
 	case alive && m.State != control.Leaving && m.Has(control.RoleGateway) && !slices.ContainsFunc(v.Members, otherGateway):
 		return fmt.Errorf("%w: node %d is the last reachable node that serves clients. Add another with the role %s first. %s",
@@ -69,7 +69,7 @@ func (rs Reports) VoteWarning(v *control.View, m control.Member) string {
 	if len(needed) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("do not stop node %d before it exits by itself: without it there is no majority in %s", m.Number, count(len(needed)))
+	return fmt.Sprintf("do not stop node %d before it exits on its own: without it there is no majority in %s", m.Number, count(len(needed)))
 }
 
 // withoutMajority returns the groups in which the reachable voters other than m are no majority.

@@ -215,7 +215,7 @@ func describeLoss(held, lost, stopped, unknown int) string {
 		parts = append(parts, fmt.Sprintf("%s would be lost: no other node has a complete copy", count(lost)))
 	}
 	if stopped > 0 {
-		parts = append(parts, fmt.Sprintf("%s would stop until it is back: the other replicas are not a majority", count(stopped)))
+		parts = append(parts, fmt.Sprintf("%s would stop until the node is back: the other replicas are not a majority", count(stopped)))
 	}
 	if unknown > 0 {
 		parts = append(parts, fmt.Sprintf("not known for %s without a leader", count(unknown)))

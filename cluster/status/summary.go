@@ -56,12 +56,12 @@ func (s Cluster) Summary() string {
 	advice := func(ifAllReachable string) string {
 		down := fmt.Sprintf("%d of %d nodes", len(unreachable), len(s.Members))
 		if clock := s.clockProblem(); clock != "" && len(unreachable) > 0 {
-			return fmt.Sprintf("%s cannot be reached, which a wrong clock can cause. On %s", down, clock)
+			return fmt.Sprintf("%s cannot be reached, possibly because of a wrong clock. On %s", down, clock)
 		}
 		switch len(unreachable) {
 		case 0:
 			if s.lacksMajority(MajorityRemoved) {
-				return "Too many replicas were on nodes that are removed. Unless one of those still runs, only `rookery recover` or a backup can help."
+				return "Too many replicas were on nodes that have been removed. Unless one of those nodes is still running, only `rookery recover` or a backup can help."
 			}
 			if nodeHasProblem {
 				return "On " + problems[0]
@@ -69,7 +69,7 @@ func (s Cluster) Summary() string {
 			return ifAllReachable
 		case 1:
 			if s.lacksMajority(MajorityUnreachable) {
-				return fmt.Sprintf("%s is unreachable (%s). Start it. If it is lost for good, only `rookery recover` or a backup can help. If it runs, ask it for its own status.", down, unreachable[0])
+				return fmt.Sprintf("%s is unreachable (%s). Start it. If it is permanently lost, only `rookery recover` or a backup can help. If it is running, check the status on that node.", down, unreachable[0])
 			}
 			if isBeingRemoved {
 				return fmt.Sprintf("%s is unreachable (%s), and is being removed. Wait until its replicas have moved.", down, unreachable[0])
@@ -77,16 +77,16 @@ func (s Cluster) Summary() string {
 			if lost, successor := s.replaced(); lost != 0 {
 				return fmt.Sprintf("%s is unreachable (node %d), and node %d has its address now. Run `rookery ctl node remove %[2]d`.", down, lost, successor)
 			}
-			return fmt.Sprintf("%s is unreachable (%s). Start it, or remove it with `rookery ctl node remove %d`. If it runs, ask it for its own status.", down, unreachable[0], lastUnreachable)
+			return fmt.Sprintf("%s is unreachable (%s). Start it, or remove it with `rookery ctl node remove %d`. If it is running, check the status on that node.", down, unreachable[0], lastUnreachable)
 		}
-		start := fmt.Sprintf("%s are unreachable (%s). Start at least one of them. If one runs, ask it for its own status.", down, strings.Join(unreachable, ", "))
+		start := fmt.Sprintf("%s are unreachable (%s). Start at least one of them. If one is running, check the status on that node.", down, strings.Join(unreachable, ", "))
 		if s.lacksMajority(MajorityUnreachable) {
-			return start + " If they are lost for good, only `rookery recover` or a backup can help."
+			return start + " If they are permanently lost, only `rookery recover` or a backup can help."
 		}
 		return start
 	}
 	isIntactSingleNode := len(s.Members) == 1 && (s.Members[0].Media == nil || s.Members[0].Media.Missing == 0)
-	const electing = "Every node is reachable. If this lasts, check the nodes' logs."
+	const electing = "Every node is reachable. If this persists, check the nodes' logs."
 	switch {
 	case leaderless > 0 && leaderless == int(s.Shards):
 		return "UNAVAILABLE: no shard has a leader. " + advice(electing)
@@ -111,7 +111,7 @@ func (s Cluster) Summary() string {
 	case underReplicated > 0:
 		return fmt.Sprintf("DEGRADED: %d of %d Raft groups have fewer than three replicas. %s", underReplicated, len(s.Groups), advice("Replicas are being copied."))
 	case slices.ContainsFunc(s.Members, func(m Member) bool { return !m.Media.Replicated() }):
-		return "DEGRADED: some media files may have fewer than three copies. " + advice("The nodes are checking and copying them. If this lasts, check their logs.")
+		return "DEGRADED: some media files may have fewer than three copies. " + advice("The nodes are checking and copying them. If this persists, check their logs.")
 	}
 	return "DEGRADED: some replicas are missing or behind. " + advice("Replicas are moving or catching up.")
 }

@@ -34,7 +34,7 @@ func TestForcedRemovalOfANeededVoterAsks(t *testing.T) {
 // The status must not advise to remove the node that a shard waits for, nor to wait when no node can return.
 func TestSummaryNamesRecover(t *testing.T) {
 	v, reports := stoppedMove()
-	if got := Of(v, reports).Summary(); !strings.Contains(got, "(peer b). Start it. If it is lost for good, only `rookery recover`") {
+	if got := Of(v, reports).Summary(); !strings.Contains(got, "(peer b). Start it. If it is permanently lost, only `rookery recover`") {
 		t.Errorf("with an unreachable voter: %s", got)
 	}
 
@@ -45,7 +45,7 @@ func TestSummaryNamesRecover(t *testing.T) {
 
 	delete(reports, "b")
 	v.Members = append(v.Members[:1], v.Members[2:]...)
-	if s := Of(v, reports); s.Groups[1].Majority != MajorityRemoved || !strings.Contains(s.Summary(), "still runs, only `rookery recover`") {
+	if s := Of(v, reports); s.Groups[1].Majority != MajorityRemoved || !strings.Contains(s.Summary(), "is still running, only `rookery recover`") {
 		t.Errorf("with a removed voter: %s", s.Summary())
 	}
 }

@@ -18,7 +18,7 @@ type ShortZone struct {
 }
 
 func (z ShortZone) problem() string {
-	return fmt.Sprintf("zone %q: it is short of nodes, with %d ready, so the loss of another zone could stop %s. Start or add data nodes there.",
+	return fmt.Sprintf("zone %q: it has too few nodes (%d ready), so the loss of another zone could stop %s. Start or add data nodes there.",
 		z.Zone, z.Nodes, count(z.Groups))
 }
 

@@ -95,7 +95,7 @@ func TestBenchEndsWithoutItsNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	const patience = 2 * time.Minute // that of one call to a node that hangs
-	for signal, want := range map[string]string{"KILL": ") ended with signal: killed", "STOP": "a signal has ended the run"} {
+	for signal, want := range map[string]string{"KILL": ") ended with signal: killed", "STOP": "the run was interrupted by a signal"} {
 		began := time.Now()
 		ctx, interrupt := context.WithTimeout(t.Context(), patience)
 		defer interrupt()
@@ -133,7 +133,7 @@ func TestBenchInterruptedAtTheStart(t *testing.T) {
 	var said bytes.Buffer
 	args := []string{"bench", "pairs", "--self", "--dir", t.TempDir(), "--allow-tmpfs", "--binary", script(t, "exec sleep 1")}
 	code := run(ctx, args, streams{strings.NewReader(""), &bytes.Buffer{}, &said})
-	if code != 1 || said.String() != "rookery: bench pairs: a signal has ended the run\n" {
+	if code != 1 || said.String() != "rookery: bench pairs: the run was interrupted by a signal\n" {
 		t.Errorf("exit code %d\n%s", code, &said)
 	}
 }
@@ -204,7 +204,7 @@ func TestBenchDeletesItsUsers(t *testing.T) {
 	}
 
 	// That entry names no user, so the call must not delete others. It may be repeated.
-	if err := n.DeleteUsers(t.Context(), &target.Made{Users: []string{"bench-other-0"}}); err == nil || !strings.Contains(err.Error(), "is no user of") {
+	if err := n.DeleteUsers(t.Context(), &target.Made{Users: []string{"bench-other-0"}}); err == nil || !strings.Contains(err.Error(), "was not created by") {
 		t.Errorf("deleting another user: %v", err)
 	}
 	if err := n.DeleteUsers(t.Context(), &target.Made{Users: []string{"bench-00000000-0"}}); err != nil {

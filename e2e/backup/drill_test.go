@@ -39,11 +39,11 @@ func TestRestoreDrill(t *testing.T) {
 	backup, data := filepath.Join(t.TempDir(), "backup"), filepath.Join(t.TempDir(), "data")
 	s.Ctl("backup", "--to", backup)
 	s.Kill()
-	list := "\n  the cluster setting webhook-url=" + url + "/?(hidden)\n  webhook events that wait: 2" +
-		"\n  push notifications that wait: 1\n  devices that get push notifications: 1\n"
-	harness.RunOffline(t, 0, "calls outside:"+list, "restore", "--from", backup, "--check")
-	harness.RunOffline(t, 0, "calls outside:"+list, "restore", "--from", backup, "--data", t.TempDir())
-	harness.RunOffline(t, 0, "Left out what would call outside:"+list, "restore", "--from", backup, "--data", data, "--drill")
+	list := "\n  the cluster setting webhook-url=" + url + "/?(hidden)\n  queued webhook events: 2" +
+		"\n  queued push notifications: 1\n  devices that get push notifications: 1\n"
+	harness.RunOffline(t, 0, "will contact external services:"+list, "restore", "--from", backup, "--check")
+	harness.RunOffline(t, 0, "will contact external services:"+list, "restore", "--from", backup, "--data", t.TempDir())
+	harness.RunOffline(t, 0, "Left out these items, which would contact external services:"+list, "restore", "--from", backup, "--data", data, "--drill")
 
 	// The copy stays a drill with the real service's settings, also after a restart.
 	own, backups := harness.NewEventReceiver(t, 1000), t.TempDir()

@@ -104,7 +104,7 @@ func TestScheduledBackupFails(t *testing.T) {
 		want, flag, value string
 	}{
 		{2, "backup-keep", "--backup-keep", "0"}, {2, "backup-every", "--backup-every", "500ms"}, {2, "no such file", "--backup-key-file", to},
-		{2, "no effect", "--backup-to", ""}, {2, "only kind of URL", "--backup-to", "gs://box"}, {1, "backup-s3-endpoint", "--backup-to", "s3://box"},
+		{2, "no effect", "--backup-to", ""}, {2, "only supported URL", "--backup-to", "gs://box"}, {1, "backup-s3-endpoint", "--backup-to", "s3://box"},
 		{1, "inside the data directory", "--backup-to", filepath.Join(dir, "link", "b")}, {1, "not a directory", "--backup-to", harness.Binary()},
 	} {
 		harness.RunOffline(t, c.code, c.want, append(slices.Clone(s.Args), c.flag, c.value)...)

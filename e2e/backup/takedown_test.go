@@ -196,8 +196,8 @@ func TestTakedownsFromDataDirectories(t *testing.T) {
 		s.Kill()
 	}
 	restore := []string{"restore", "--from", saved, "--taken-down", stale.DataDir()}
-	harness.RunOffline(t, 2, "as a gateway's directory", append(restore, "--check", "--taken-down", gateway.DataDir())...)
-	harness.RunOffline(t, 0, "Add those of nodes", append(restore, "--check")...)
+	harness.RunOffline(t, 2, "may be a gateway's directory", append(restore, "--check", "--taken-down", gateway.DataDir())...)
+	harness.RunOffline(t, 0, "Add the data directories of nodes", append(restore, "--check")...)
 	harness.RunOffline(t, 0, "have all takedowns of cluster", append(restore, "--check", "--taken-down", first.DataDir())...)
 	harness.RunOffline(t, 0, "Left out 1 media", append(restore, "--data", t.TempDir(), "--taken-down", first.DataDir())...)
 }

@@ -32,7 +32,7 @@ func TestClusterForms(t *testing.T) {
 	if sent := gate.Client(tokens["alice/1"]).Send(t, "bob", "hello"); sent.Order != 1 {
 		t.Errorf("through the gateway: %+v", sent)
 	}
-	if code, answer := dataNode.REST("GET /v1/users/alice", tokens["alice/1"], ""); code != http.StatusServiceUnavailable || !strings.Contains(fmt.Sprint(answer["detail"]), "takes no clients") {
+	if code, answer := dataNode.REST("GET /v1/users/alice", tokens["alice/1"], ""); code != http.StatusServiceUnavailable || !strings.Contains(fmt.Sprint(answer["detail"]), "does not accept clients") {
 		t.Errorf("REST on the data node: %d %v", code, answer)
 	}
 	if _, _, err := dataNode.Hello(tokens["alice/1"]); err == nil || !strings.Contains(err.Error(), "503") {

@@ -47,7 +47,7 @@ func TestClusterRolesAndRevocation(t *testing.T) {
 	tokens := first.People(1, "alice", "bob")
 	gateway.Client(tokens["alice/1"]).Send(t, "bob", "hello")
 	gateway.CtlFails("cannot create join tokens", "join-token")
-	gateway.CtlFails("gets no backups", "backup", "--to", filepath.Join(t.TempDir(), "backup"))
+	gateway.CtlFails("cannot request backups", "backup", "--to", filepath.Join(t.TempDir(), "backup"))
 	gateway.Stop()
 
 	gateway.Extra = nil

@@ -116,7 +116,7 @@ func TestClusterInit(t *testing.T) {
 	harness.RunOffline(t, 2, "replace init-cluster", append(create, "--init-cluster=127.0.0.1")...)
 	harness.RunOffline(t, 0, "The cluster is in", create...)
 	s.Restart()
-	callUntil(s, peer, "a node outside this cluster calls", "node.rookery.internal")
+	callUntil(s, peer, "a node of another cluster is contacting", "node.rookery.internal")
 	harness.Joiner(t, s.CtlOutput("join-token")).Restart()
 
 	// On loopback the same settings also describe a new cluster without TLS.
@@ -135,10 +135,10 @@ func TestClusterIgnoresStrangers(t *testing.T) {
 	callUntil(s, peer, "Rookery is up", "example.com")
 	s.WaitReady()
 	tokens := s.People(1, "alice", "bob")
-	callUntil(s, peer, "a node outside this cluster calls", "node.rookery.internal")
+	callUntil(s, peer, "a node of another cluster is contacting", "node.rookery.internal")
 	s.WaitReady()
 	harness.Eventually(t, "the status names the caller", func() error {
-		if text := s.CtlOutput("status"); !strings.Contains(text, "DEGRADED: node 1: a node outside this cluster") {
+		if text := s.CtlOutput("status"); !strings.Contains(text, "DEGRADED: node 1: a node of another cluster") {
 			return errors.New(text)
 		}
 		return nil

@@ -32,7 +32,7 @@ func TestDeadWebhookReceiverDoesNotFillTheDisk(t *testing.T) {
 
 	stored := backlogs.untilRefused(t)
 	s.AwaitSend(token, "disk_full")
-	s.AwaitStatus("undelivered webhook events pile up")
+	s.AwaitStatus("undelivered webhook events are accumulating")
 	if err := s.Metric("rookery_disk_refusing_messages", 1); err != nil || s.DiskErrors() != 0 {
 		t.Errorf("%v, and %v writes have failed", err, s.DiskErrors())
 	}

@@ -51,7 +51,7 @@ func TestNothingWaitsForASilentMount(t *testing.T) {
 
 	hangMount(t, mount)
 	for _, setting := range []string{"tls-cert", "webhook-secret-file", "turn-secret-file", "issuer-keys"} {
-		s.AwaitStatus("cannot read " + setting)
+		s.AwaitStatus("cannot reload " + setting)
 	}
 	listen := s.Args[slices.Index(s.Args, "--listen")+1]
 	conn, err := tls.DialWithDialer(&net.Dialer{Timeout: 10 * time.Second}, "tcp", listen, &tls.Config{InsecureSkipVerify: true})
@@ -75,8 +75,8 @@ func TestNothingWaitsForASilentMediaDisk(t *testing.T) {
 
 	repair := hangMount(t, filepath.Join(s.DataDir(), "media"))
 	alice.Refused(503, "try again", "GET", "/v1/media/"+id, "") // it is under way before the node knows
-	alice.Refused(503, "gives no answer", "POST", "/v1/media?type=document", "text", "Content-Type: text/plain")
-	alice.Refused(503, "gives no answer", "PATCH", resumable, "text", harness.TusAt(0)...)
+	alice.Refused(503, "media disk is not responding", "POST", "/v1/media?type=document", "text", "Content-Type: text/plain")
+	alice.Refused(503, "media disk is not responding", "PATCH", resumable, "text", harness.TusAt(0)...)
 	s.AwaitStatus("Check the disk of media/")
 	if s.Stop(); !s.Process.ProcessState.Success() {
 		t.Errorf("the node ended with %v", s.Process.ProcessState)

@@ -83,7 +83,7 @@ func TestClusterKeepsHistoryDespiteOneNode(t *testing.T) {
 	odd.Restart()
 	first.AwaitStatus("its clock is 50 minutes ahead")
 	harness.Eventually(t, "history is on", func() error { return alice.Try("GET /v1/conversations/bob/messages", "", nil) })
-	odd.CtlFails("clock is in doubt", "setting", "set", "history", "9m", "--yes")
+	odd.CtlFails("clock is not trusted", "setting", "set", "history", "9m", "--yes")
 	say("new")
 	for _, peer := range peers {
 		alice.ExpectKept(peer, "old", "new")
@@ -101,7 +101,7 @@ func TestClusterOutvotesAJoiningClock(t *testing.T) {
 
 	c.Begin = clock.Start
 	odd := c.Add()
-	first.AwaitStatus("its clock is 40 days ahead of that of node 1, and no time has a majority")
+	first.AwaitStatus("its clock is 40 days ahead of that of node 1, and no majority of nodes agrees on the time")
 	users.Send(odd)
 
 	c.Begin = nil

@@ -85,7 +85,7 @@ func TestClusterSickNode(t *testing.T) {
 	}{
 		{"loss-40-in", "its links with nodes 2, 3 lose packets", impaired(harness.Impairment{LossIn: 40})},
 		{"loss-10-out", "its links with nodes 2, 3 lose packets", impaired(harness.Impairment{LossOut: 10})},
-		{"delay", "its links with nodes 2, 3 have a round trip of", impaired(harness.Impairment{RoundTrip: time.Second})},
+		{"delay", "its links with nodes 2, 3 have a round-trip time of", impaired(harness.Impairment{RoundTrip: time.Second})},
 		{"flapping", "its links with nodes 2, 3", flapping},
 		{"syncs", "its disk takes", slowSyncs},
 		{"cpu", "it gets too little CPU time", starved},

@@ -57,9 +57,9 @@ func TestMediaInS3(t *testing.T) {
 	for want, flags := range map[string][]string{
 		"the bucket does not exist":    {"--media-store", "s3://other"},
 		"the access key is unknown":    {"--media-s3-access-key-file", s3.KeyFile(harness.S3Secret[:11])},
-		"the secret does not belong":   {"--media-s3-secret-file", s3.KeyFile(harness.S3Key)},
+		"the secret does not match":    {"--media-s3-secret-file", s3.KeyFile(harness.S3Key)},
 		"region":                       {"--media-s3-region", "eu-west-1"},
-		"must hold the key alone":      {"--media-s3-secret-file", s3.KeyFile("[default]\n" + harness.S3Secret)},
+		"must contain only the key":    {"--media-s3-secret-file", s3.KeyFile("[default]\n" + harness.S3Secret)},
 		"needs both files":             {"--media-s3-secret-file="},
 		"without a path":               {"--media-s3-endpoint", "http://" + s3.Address + "/media"},
 		"no effect without":            {"--media-store="},

@@ -235,7 +235,7 @@ func TestResumableUploadInCluster(t *testing.T) {
 	}
 	path, offset, _ := run("endpoint", "http://"+keeper.Address+"/v1/uploads", 2<<20)
 	keeper.Kill()
-	other.MediaClient(token).Refused(503, "does not answer", "PATCH", path, "x", harness.TusAt(offset)...)
+	other.MediaClient(token).Refused(503, "is not responding", "PATCH", path, "x", harness.TusAt(offset)...)
 	keeper.Restart()
 	for _, s := range []*harness.Server{first, other} {
 		harness.Eventually(t, "the node forwards", func() error {

@@ -54,7 +54,7 @@ func TestUpgradedNodeWaitsForOlderOnes(t *testing.T) {
 	last.Begin = harness.Running(harness.Binary())
 	last.Start()
 	last.AwaitLogged("Waiting to serve")
-	last.AwaitStatus("waits until its cluster has risen from feature level 10")
+	last.AwaitStatus("is waiting for its cluster to be raised from feature level 10")
 	last.AwaitLogged("peer is too old")
 	harness.ExpectGroupChat(c.Nodes[0], c.Nodes[1], tokens["founder/1"], tokens["member/1"])
 	if saysUp() {

@@ -120,11 +120,11 @@ var namesField = regexp.MustCompile(`^([\pL_][\w-]*(\[\d+\])?(\.[\w-]+(\[\d+\])?
 func refusedByProse(c *Call, p Problem, x *Exchange) bool {
 	allowed := map[string][]string{
 		"send": {
-			"id: is not the Idempotency-Key",            // "where `id` is given as well, the same"
-			"]: names a device for the second time",     // "exactly the recipient's devices"
-			"payloads: a message to a group",            // "Not for groups"
-			"knownDevice: only a message",               // "Not for groups"
-			"epoch: only a message", "epoch: a channel", // "refused for a user or a channel"
+			"id: does not match the Idempotency-Key",                  // "where `id` is given as well, the same"
+			"]: lists the same device twice",                          // "exactly the recipient's devices"
+			"payloads: a message to a group",                          // "Not for groups"
+			"knownDevice: is allowed only in a message",               // "Not for groups"
+			"epoch: is allowed only in a message", "epoch: a channel", // "refused for a user or a channel"
 			"the nil UUID", "Idempotency-Key: is given twice", // one header, one value
 			"id: must be a UUID such as 01935b3e-6f2c-7a4e-9d1b-", // in neither place
 			"payload: ", "for a change", "payloads: a change", "replyTo: must be the id", "timer: only repeats", // docs/reference/content.md
@@ -154,7 +154,7 @@ func refusedByProse(c *Call, p Problem, x *Exchange) bool {
 		"exportAccount":        {"unknown parameter"},
 		"serverExportUser":     {"unknown parameter"},
 
-		"listConversations": {"after: must be the next"},
+		"listConversations": {"after: must be the value of next"},
 		"mute":              {"until: must be", "conversation: "}, // "g_" alone is neither a user nor a group
 		"dismiss":           {"conversation: "},
 		"listTimers":        {"conversation: "},
@@ -163,20 +163,20 @@ func refusedByProse(c *Call, p Problem, x *Exchange) bool {
 		"unmute":            {"conversation: "},
 
 		"report":            {"user: must be another user", "the nil UUID"},
-		"serverListReports": {"after: must be the next"},
+		"serverListReports": {"after: must be the value of next"},
 
 		"setPushTarget": {"must have exactly one of", "webPush.endpoint: ", "webPush.keys.p256dh: must be", "webPush.keys.auth: must"},
 		"putPrekeys":    {"is required in a device's first upload", ".key: is required", "must be at most 2048 bytes"},
 		"claimPrekeys":  {"users: together with devices"},
 
 		"addContact":      {"user: you cannot be your own contact"},
-		"postStatus":      {"payload: must be given", "except: must not be given with only"},
+		"postStatus":      {"payload: must be given", "except: cannot be combined with the field only"},
 		"listStatuses":    {"after: must be the id of a status post"},
 		"viewStatus":      {"id: must be the id of a status post"},
 		"listStatusViews": {"id: must be the id of a status post"},
 		"deleteStatus":    {"id: must be the id of a status post"},
 
-		"serverSend":         {"id: give a UUID", "Idempotency-Key: is given twice", "the nil UUID", "]: names a device for the second time", "payloads: a message to a group"},
+		"serverSend":         {"id: give a UUID", "Idempotency-Key: is given twice", "the nil UUID", "]: lists the same device twice", "payloads: a message to a group"},
 		"serverCreateGroup":  {"Idempotency-Key: is given twice", "whoMaySend: must be ADMINS in a channel"},
 		"serverGroupHistory": {"after: it is beyond"},
 	}
@@ -189,7 +189,7 @@ func refusedByProse(c *Call, p Problem, x *Exchange) bool {
 	allowed["removeMember"] = []string{"ban: you cannot ban yourself"}
 	allowed["typing"] = []string{"id: a draft needs", "the nil UUID"}
 	allowed["serverTyping"], allowed["serverPutGroupKey"] = allowed["typing"], allowed["createGroup"]
-	anyCall := []string{"must be true or false, and given once", "data: must be at most", "data: has a name twice", ": is nested deeper than", "key: must be a text in UTF-8"}
+	anyCall := []string{"must be true or false, and given once", "data: must be at most", "data: has a duplicate key", ": is nested deeper than", "key: must be a text in UTF-8"}
 	return slices.ContainsFunc(append(anyCall, allowed[c.Name]...), func(text string) bool { return strings.Contains(p.Detail, text) })
 }
 

@@ -101,7 +101,7 @@ func TestJudge(t *testing.T) {
 			x.Method, x.Target = "PATCH", "/v1/users/a"
 		}), "accepted, though"},
 		"refused: a sound one":     {sound(problem(400, "invalid_argument", "to: x")), "refused, though it fits"},
-		"refused: for two reasons": {sound(problem(400, "invalid_argument", "payloads[1]: names a device for the second time")), ""},
+		"refused: for two reasons": {sound(problem(400, "invalid_argument", "payloads[1]: lists the same device twice")), ""},
 		"refused: no field":        {sound(body(`{"to":7}`), problem(400, "invalid_argument", "this is not right")), "names no field"},
 
 		"no Allow":        {sound(problem(405, "not_found", "x"), func(x *Exchange) { x.Method = "PUT" }), "Allow"},

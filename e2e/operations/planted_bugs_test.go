@@ -91,11 +91,11 @@ func TestQuarantineFromRestoreToDeletion(t *testing.T) {
 			return err
 		}
 		defer response.Body.Close()
-		_, line, _ := strings.Cut(s.Logged(), "does not end")
+		_, line, _ := strings.Cut(s.Logged(), "is stuck processing an input")
 		if response.StatusCode != http.StatusServiceUnavailable || !strings.Contains(line, "carol") || !strings.Contains(line, "user.planted") {
 			return fmt.Errorf("%s, and the log has %q", response.Status, line)
 		}
 		return nil
 	})
-	s.CtlFails(`the actor "carol" does not end`, "actor", "top", "--for", "1s")
+	s.CtlFails(`the actor "carol" is stuck`, "actor", "top", "--for", "1s")
 }

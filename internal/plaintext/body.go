@@ -13,7 +13,7 @@ import (
 var (
 	ErrLong       = errors.New("is too long once decompressed")
 	ErrCompressed = errors.New("is damaged, cut short, or not compressed as its Content-Encoding says")
-	ErrBinaryBody = errors.New("has zero bytes; send UTF-8, and name a compression in Content-Encoding")
+	ErrBinaryBody = errors.New("contains NUL bytes; send UTF-8, and declare any compression in Content-Encoding")
 	ErrEncoding   = errors.New("has a Content-Encoding that is not supported; use gzip, deflate or none")
 )
 

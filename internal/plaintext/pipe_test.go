@@ -17,7 +17,7 @@ func TestPipeWithoutWriter(t *testing.T) {
 	if err := syscall.Mkfifo(path, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := readWithin(path, 10, time.Millisecond); err == nil || !strings.Contains(err.Error(), "gave no data") {
+	if _, err := readWithin(path, 10, time.Millisecond); err == nil || !strings.Contains(err.Error(), "returned no data") {
 		t.Error(err)
 	}
 	if err := os.WriteFile(path, nil, 0o600); err != nil { // ends the reader

@@ -21,7 +21,7 @@ import (
 const BOM = "\ufeff"
 
 // ErrBinary is the error of Decode. It completes a sentence that begins with the text's name.
-var ErrBinary = errors.New("has zero bytes, so it is binary, UTF-32, or UTF-16 without a byte order mark; save it as UTF-8")
+var ErrBinary = errors.New("contains NUL bytes, so it is binary, UTF-32, or UTF-16 without a byte order mark; save it as UTF-8")
 
 // Decode removes a byte order mark, and converts the text to UTF-8 if the mark is that of UTF-16,
 // which Windows PowerShell writes by default. The result need not be valid UTF-8. Decode refuses
@@ -55,7 +55,7 @@ func readWithin(path string, most int, limit time.Duration) ([]byte, error) {
 	case err := <-done:
 		return data, err
 	case <-time.After(limit):
-		return nil, fmt.Errorf("%s gave no data for %v; it may be a pipe without a writer, or on a mount that hangs", path, limit)
+		return nil, fmt.Errorf("%s returned no data for %v; it may be a pipe without a writer, or on a hung mount", path, limit)
 	}
 }
 

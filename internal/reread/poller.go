@@ -18,7 +18,7 @@ const (
 )
 
 // ErrSilent means that a look has lasted for longer than Patience.
-var ErrSilent = errors.New("the file system gives no answer; its mount may hang")
+var ErrSilent = errors.New("the file system is not responding; its mount may be hung")
 
 // Poller has the result of a repeated look at a file system. Any goroutine may use it.
 type Poller struct {

@@ -35,14 +35,14 @@ func reportExpiry(out io.Writer, source backup.Header, aged, now time.Time) {
 	shown := now.UTC().Format(time.RFC3339)
 	switch age := now.Sub(aged); {
 	case lag(aged, now) > 0:
-		fmt.Fprintf(out, "WARNING: by this machine's clock (%s), the data is %.1f days old. Waiting messages and absent devices were kept, "+
-			"and expire gradually, or at once after `rookery ctl clock accept`. %s\n", shown, age.Hours()/24, advice)
+		fmt.Fprintf(out, "WARNING: by this machine's clock (%s), the data is %.1f days old. Queued messages and inactive devices were kept. "+
+			"They expire gradually, or immediately after `rookery ctl clock accept`. %s\n", shown, age.Hours()/24, advice)
 	case source.Started.Sub(now) > clock.Tolerance:
 		fmt.Fprintf(out, "WARNING: this machine's clock (%s) is before the start of the backup. %s\n", shown, advice)
 	}
 
 	if source.Level < feature.Level9 {
 		fmt.Fprintln(out, "WARNING: the data is from before feature level 9, and does not record its time-to-live. "+
-			"If the old cluster had a longer one than the default, give it to the new node from its first start on.")
+			"If the old cluster had a longer one than the default, set it on the new node before the first start.")
 	}
 }

@@ -62,7 +62,7 @@ func (f *FaultyActors) mayReshard() error {
 func (f *FaultyActors) Report(out io.Writer) {
 	f.checker.Finish()
 	if n := f.checker.TooLarge; n > 0 {
-		fmt.Fprintf(out, "Actors that are too large to check for faults: %d.\n", n)
+		fmt.Fprintf(out, "Actors that are too large to check for failures: %d.\n", n)
 	}
 	if len(f.causes) == 0 {
 		return

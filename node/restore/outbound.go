@@ -78,18 +78,18 @@ func (o *Outbound) Report(out io.Writer) {
 			found = append(found, fmt.Sprintf("%s: %d", what, n))
 		}
 	}
-	count("webhook events that wait", o.jobs[job.Webhooks]+o.jobs[job.Failed])
-	count("push notifications that wait", o.jobs[job.Push])
+	count("queued webhook events", o.jobs[job.Webhooks]+o.jobs[job.Failed])
+	count("queued push notifications", o.jobs[job.Push])
 	count("devices that get push notifications", o.pushDevices)
 
 	list := strings.Join(found, "\n  ")
 	switch {
 	case len(found) == 0:
-		fmt.Fprintln(out, "The data has no cluster setting, waiting job or push target that calls outside.")
+		fmt.Fprintln(out, "The data has no cluster setting, queued job or push target that contacts an external service.")
 	case o.Drill:
-		fmt.Fprintf(out, "Left out what would call outside:\n  %s\n", list)
+		fmt.Fprintf(out, "Left out these items, which would contact external services:\n  %s\n", list)
 	default:
-		fmt.Fprintf(out, "A cluster with this data calls outside:\n  %s\n", list)
+		fmt.Fprintf(out, "A cluster with this data will contact external services:\n  %s\n", list)
 		fmt.Fprintln(out, "For a test copy, add --drill, which leaves these out.")
 	}
 	o.setup.report(out, o.Drill)

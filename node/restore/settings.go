@@ -62,14 +62,14 @@ func (s *setup) report(out io.Writer, drill bool) {
 	next := s.Next(s.level)
 	isDefault := func(name string) bool { return next.GetRemembered()[name].GetValue() == service.DefaultLimits[name] }
 	if names := slices.DeleteFunc(slices.Sorted(maps.Keys(next.GetRemembered())), isDefault); len(names) > 0 {
-		fmt.Fprintf(out, "The data remembers these settings of the old nodes: %s.\n", strings.Join(names, ", "))
+		fmt.Fprintf(out, "The data includes these settings of the old nodes: %s.\n", strings.Join(names, ", "))
 	}
 	if s.level < feature.Level10 {
 		fmt.Fprintln(out, "WARNING: the data is from before feature level 10, so it lacks most settings of the old nodes, such as registration. "+
-			"Give them to the new node.")
+			"Set them on the new node.")
 	}
 	if next.GetDrill() && !drill {
-		fmt.Fprintln(out, "WARNING: the data is that of a drill. Without --drill, a cluster with it is a real one.")
+		fmt.Fprintln(out, "WARNING: the data comes from a drill (a test restore). Without --drill, the restored cluster is a real cluster, not a test copy.")
 	}
 
 	values := s.inForce()
@@ -77,6 +77,6 @@ func (s *setup) report(out io.Writer, drill bool) {
 		maps.Copy(values, service.Drill(values))
 	}
 	if needs := service.Lacks(service.Data|service.Gateway, nil, values); len(needs) > 0 {
-		fmt.Fprintf(out, "A backup holds no files of the old nodes. Give the new node these: %v.\n", needs)
+		fmt.Fprintf(out, "A backup does not include the files that the old nodes' settings refer to. Provide these on the new node: %v.\n", needs)
 	}
 }

@@ -78,9 +78,9 @@ func (s *Survivors) add(path string) error {
 	v, decodeErr := control.Decode(data)
 	switch err = cmp.Or(err, decodeErr); {
 	case err != nil:
-		return fmt.Errorf("read its view of the cluster (starting the node once writes that again): %w", err)
+		return fmt.Errorf("read its view of the cluster (starting the node once rewrites the view): %w", err)
 	case s.view != nil && v.Cluster != s.view.Cluster:
-		return errors.New("it belongs to another cluster than the first directory")
+		return errors.New("it belongs to a different cluster from the first directory")
 	case v.Newer(s.view):
 		s.view = v
 	}

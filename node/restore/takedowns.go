@@ -69,7 +69,7 @@ func (t *Takedowns) ReadFile(path string) error {
 // Decide says whether the lists of another cluster apply. It takes the beginning of that cluster's id.
 func (t *Takedowns) Decide(cluster string, apply bool) error {
 	if len(cluster) < shortID || strings.ContainsAny(cluster, ",;") {
-		return fmt.Errorf("give one cluster's id, or its first %d characters; repeat the flag for another", shortID)
+		return fmt.Errorf("give one cluster's id, or its first %d characters; repeat the flag for each cluster", shortID)
 	}
 	if t.decided == nil {
 		t.decided = map[string]bool{}
@@ -124,10 +124,10 @@ func (t *Takedowns) Check(source backup.Header) error {
 	slices.SortFunc(undecided, func(a, b takedown.List) int { return strings.Compare(a.Cluster, b.Cluster) })
 	for _, l := range slices.CompactFunc(undecided, func(a, b takedown.List) bool { return a.Cluster == b.Cluster }) {
 		fmt.Fprintf(&text, "\nCluster %s was restored at %s. Add one of:\n"+
-			"  --apply-list %.8[1]s    if it has served your users: the files that it took down stay out\n"+
+			"  --apply-list %.8[1]s    if it has served your users: the files that it took down are not restored\n"+
 			"  --ignore-list %.8[1]s   if it was a test copy, or is unrelated", l.Cluster, actor.Era(l.Era).Start().Format(time.RFC3339))
 	}
-	return fmt.Errorf("a list beside the backup has takedowns that the backup's cluster has not made.%s", &text)
+	return fmt.Errorf("a list beside the backup has takedowns that the backup's cluster did not make.%s", &text)
 }
 
 func (t *Takedowns) marks(source backup.Header) takedown.Marks {
@@ -149,7 +149,7 @@ func (t *Takedowns) Report(out io.Writer, source backup.Header) {
 		}
 	}
 	if _, ok := known[source.Cluster]; !ok && t.Searched && t.disks[source.Cluster] == nil {
-		fmt.Fprintf(out, "Found no list of takedowns of cluster %s. If it took files down later, they come back, unless another list or --taken-down names them.\n", source.Cluster)
+		fmt.Fprintf(out, "Found no list of takedowns of cluster %s. If it took files down later, those files are restored, unless another list or --taken-down includes them.\n", source.Cluster)
 	}
 	for _, id := range slices.Sorted(maps.Keys(known)) {
 		fmt.Fprintf(out, "A list has the takedowns of cluster %s up to %s.\n", id, known[id].Format(time.RFC3339))

@@ -26,7 +26,7 @@ func (t *Takedowns) readNode(path string) (err error) {
 	s := &Survivors{replicas: map[uint32]replica{}}
 	defer func() { err = errors.Join(err, s.Close()) }()
 	if err := s.add(path); errors.Is(err, datadir.ErrMissing) {
-		return errors.New("it lacks a log or a store, as a gateway's directory does; give a data node's")
+		return errors.New("it lacks a log or a store, so it may be a gateway's directory; use a data node's directory")
 	} else if err != nil {
 		return err
 	}
@@ -63,6 +63,6 @@ func (d *disks) report(out io.Writer) {
 		fmt.Fprintf(out, "The data directories have all takedowns of cluster %s.\n", d.view.Cluster)
 		return
 	}
-	fmt.Fprintf(out, "WARNING: the data directories lack the takedowns that cluster %s made while their nodes were down, or behind. "+
-		"Add those of nodes %v with --taken-down, as far as you have them.\n", d.view.Cluster, missing)
+	fmt.Fprintf(out, "WARNING: the data directories lack the takedowns that cluster %s made while their nodes were down or lagging. "+
+		"Add the data directories of nodes %v with --taken-down, if you have them.\n", d.view.Cluster, missing)
 }

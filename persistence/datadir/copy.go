@@ -28,8 +28,8 @@ func (d *Dir) checkNoCopy() error {
 }
 
 func (d *Dir) copyError(evidence string) error {
-	return fmt.Errorf("%w (%s). First check that node %d runs from its other directory, and that `rookery ctl status` on another member says OK. "+
-		"If this directory has the node's newest data instead, stop the other process and delete %s, which undoes the mark; "+
-		"with older data, that can lose messages. If the other is the healthy member, empty %s to join as a new node. "+
-		"If there is no other, replace the node (docs/operators/repair.md)", ErrCopy, evidence, d.Number(), d.part(copyName), d.path)
+	return fmt.Errorf("%w (%s). First check that node %d is running from its other directory, and that `rookery ctl status` on another member says OK. "+
+		"If this directory has the node's newest data instead, stop the other process and delete %s, which removes the mark; doing so "+
+		"with older data can lose messages. If the other process is the healthy member, empty %s to join as a new node. "+
+		"If there is no other process, replace the node (docs/operators/repair.md)", ErrCopy, evidence, d.Number(), d.part(copyName), d.path)
 }

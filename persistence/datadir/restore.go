@@ -52,7 +52,7 @@ func checkEmpty(path string) error {
 	}
 	for _, e := range entries {
 		if e.Name() != "lost+found" {
-			return fmt.Errorf("%s is not empty (it has %s), and is never overwritten; give a new directory", path, e.Name())
+			return fmt.Errorf("%s is not empty (it has %s), and is never overwritten; use a new directory", path, e.Name())
 		}
 	}
 	return nil

@@ -181,7 +181,7 @@ func (e *Eraser) pass(ctx context.Context) error {
 		return errors.Join(logErr, err)
 	}
 	// A new pass would ask for a later segment, which the follower may hold by then.
-	c.Logger.Info("erasure waits for a follower that is catching up", "err", logErr)
+	c.Logger.Info("erasure is waiting for a follower that is catching up", "err", logErr)
 	for errors.Is(logErr, raftlog.ErrHeld) && sleep(ctx, time.Second) {
 		logErr = c.Log.Erase(segment)
 	}

@@ -242,7 +242,7 @@ func (d *Dir) CheckSpace(size int64) error {
 		return fmt.Errorf("files: free space: %w", err)
 	}
 	if free-d.promised.Load()-size < d.cfg.Reserve {
-		return fmt.Errorf("%w: %d MiB are free, and %d MiB are kept for messages", ErrNoSpace, free>>20, d.cfg.Reserve>>20)
+		return fmt.Errorf("%w: %d MiB are free, and %d MiB are reserved for messages", ErrNoSpace, free>>20, d.cfg.Reserve>>20)
 	}
 	return nil
 }

@@ -30,13 +30,13 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 	m := &Metrics{
 		syncSeconds: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Namespace: space, Subsystem: sub, Name: "sync_seconds",
-			Help:    "Time of one sync of the log.",
+			Help:    "Duration of one fsync of the Raft log.",
 			Buckets: prometheus.ExponentialBuckets(0.00005, 2, 16),
 		}),
-		appends:       counter("appends_total", "Writes to the log, one per round."),
-		appendedBytes: counter("appended_bytes_total", "Bytes written to the log."),
-		segments:      gauge("segments", "Segment files of the log."),
-		tailBytes:     gauge("tail_bytes", "Memory held by the newest entries."),
+		appends:       counter("appends_total", "Writes to the Raft log, one per round of the event loop."),
+		appendedBytes: counter("appended_bytes_total", "Bytes written to the Raft log."),
+		segments:      gauge("segments", "Segment files of the Raft log."),
+		tailBytes:     gauge("tail_bytes", "Memory used to cache the newest log entries."),
 		diskReads:     counter("disk_reads_total", "Records read from disk because they were not cached."),
 		broken:        gauges.Flag(gauge("broken", "1 after a failed write or sync, until the log is repaired. A broken log accepts no writes.")),
 		repairs:       counter("repairs_total", "Successful repairs of a broken log."),

@@ -42,25 +42,25 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 		return prometheus.NewHistogram(prometheus.HistogramOpts{Namespace: ns, Subsystem: sub, Name: name, Help: help,
 			Buckets: prometheus.ExponentialBuckets(0.001, 2, 16)})
 	}
-	reads := prometheus.NewCounterVec(counter("reads_total", "Reads of actors that missed the row cache, by who waited (worker; loop stays 0) and by kind (get, scan)."), []string{"by", "kind"})
+	reads := prometheus.NewCounterVec(counter("reads_total", "Store reads by actors that missed the row cache. The label kind is get or scan. The label by shows which thread waited for the disk: worker, or loop (always 0)."), []string{"by", "kind"})
 	m := &Metrics{
 		loopGets:       reads.WithLabelValues("loop", "get"),
 		loopScans:      reads.WithLabelValues("loop", "scan"),
 		workerGets:     reads.WithLabelValues("worker", "get"),
 		workerScans:    reads.WithLabelValues("worker", "scan"),
-		CacheBytes:     gauge("cache_bytes", "Bytes of rows that are kept in memory for waking actors, up to row-cache."),
-		OverlayBytes:   gauge("overlay_bytes", "Bytes of changes held in memory, at the last checkpoint step."),
-		Rows:           prometheus.NewCounter(counter("rows_written_total", "Rows that checkpoints wrote.")),
-		Tombstones:     prometheus.NewCounter(counter("tombstones_written_total", "Deletes that checkpoints wrote.")),
-		Elided:         prometheus.NewCounter(counter("rows_elided_total", "Rows put and deleted that never needed to be written.")),
+		CacheBytes:     gauge("cache_bytes", "Size of the row cache, which keeps rows in memory for loading hibernated actors. It is limited by row-cache."),
+		OverlayBytes:   gauge("overlay_bytes", "Size of the changes held in memory until a checkpoint writes them, measured at the last checkpoint step."),
+		Rows:           prometheus.NewCounter(counter("rows_written_total", "Rows written by checkpoints.")),
+		Tombstones:     prometheus.NewCounter(counter("tombstones_written_total", "Tombstones (deletions) written by checkpoints.")),
+		Elided:         prometheus.NewCounter(counter("rows_elided_total", "Rows that were never written to the store, because they were deleted before a checkpoint.")),
 		Checkpoints:    prometheus.NewCounterVec(counter("checkpoints_total", "Checkpoints by result."), []string{"result"}),
 		CheckpointTime: seconds("checkpoint_seconds", "Time to write and sync one checkpoint."),
 		SyncTime:       seconds("checkpoint_sync_seconds", "Time to sync every file at the end of a checkpoint."),
 		FilesSynced:    prometheus.NewCounter(counter("files_synced_total", "Files synced by checkpoints.")),
-		BadgerLog:      prometheus.NewCounterVec(counter("badger_messages_total", "Warnings and errors that Badger logged, by level."), []string{"level"}),
-		Damaged:        prometheus.NewCounter(counter("damaged_total", "Rows, tables or files found damaged.")),
-		Compacting:     prometheus.NewCounter(counter("compaction_seconds_total", "Time in which compactions built tables, without their pauses.")),
-		Purging:        gauge("erasure_running", "Stores from whose tables deleted data is being erased now."),
+		BadgerLog:      prometheus.NewCounterVec(counter("badger_messages_total", "Warnings and errors logged by Badger, the storage engine, by level."), []string{"level"}),
+		Damaged:        prometheus.NewCounter(counter("damaged_total", "Rows, tables or files found to be damaged.")),
+		Compacting:     prometheus.NewCounter(counter("compaction_seconds_total", "Time that compactions spent building tables, excluding pauses.")),
+		Purging:        gauge("erasure_running", "Stores that are currently erasing deleted data from their tables."),
 		PurgeBytes:     prometheus.NewCounter(counter("erasure_written_bytes_total", "Bytes written to erase deleted data from tables.")),
 		open:           &openStores{stores: map[*Store]bool{}},
 	}

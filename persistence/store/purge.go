@@ -239,7 +239,7 @@ func (p *purge) clean(ctx context.Context, one placed) (err error) {
 	for v, verdict := range found {
 		if verdict == hiding && p.purged.Sweep == sweepTombstones && v.ts <= p.purged.Target {
 			p.purged = progress{Target: p.purged.Target, Wasted: p.purged.Wasted}
-			return errors.New("a deleted row was passed over; the next purge inspects every table")
+			return errors.New("a deleted row was skipped; the next purge inspects every table")
 		}
 		if verdict < obsolete {
 			continue

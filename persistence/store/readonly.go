@@ -26,7 +26,7 @@ func openReadOnly(cfg Config) (*Store, error) {
 		}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("store: copy the newest rows to a temporary folder (TMPDIR chooses its place): %w", err)
+		return nil, fmt.Errorf("store: copy the newest rows to a temporary directory (TMPDIR sets its location): %w", err)
 	}
 	s, err := openBadger(cfg, memTables)
 	if err != nil {

@@ -113,7 +113,7 @@ func (s *Store) followRoom() error {
 		return err
 	}
 	if err := s.ensureReserve(0, need); err != nil {
-		return fmt.Errorf("no room for a compaction: %w", err)
+		return fmt.Errorf("not enough disk space for a compaction: %w", err)
 	}
 	return s.tree.SetCompactors(compactors)
 }

@@ -111,7 +111,7 @@ func (c *Certificates) order(ctx context.Context, domain string) error {
 		return ctx.Err()
 	case err := <-done:
 		if detail := o.failure.Load(); detail != nil {
-			return fmt.Errorf("the authority could not validate the domain, whose port 443 must lead to these nodes: %s", *detail)
+			return fmt.Errorf("the CA could not validate the domain; its port 443 must be routed to these nodes: %s", *detail)
 		} else if failed, ok := errors.AsType[*url.Error](err); ok {
 			return &url.Error{Op: failed.Op, URL: redact.URL(failed.URL), Err: failed.Err}
 		} else if err != nil {

@@ -74,7 +74,7 @@ func (a actorRoutes) trace(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if r.ContentLength != 0 { // with an unread body, net/http would not notice that the client has gone
-		return badRequest("body: this call takes none; give the time in the query, as in ?for=1m")
+		return badRequest("body: must be empty for this call; pass the duration in the query, as in ?for=1m")
 	}
 	NoteTarget(r, "for", period.String())
 

@@ -39,12 +39,12 @@ func (a Accounts) dropBenchUsers(r *http.Request) (any, error) {
 	for i, id := range in.Users {
 		run := benchRun.FindString(id)
 		if run == "" || ident.CheckUser(id) != nil {
-			return nil, badRequest("users[%d]: is no user of rookery bench; use DELETE /v1/users/{id}", i)
+			return nil, badRequest("users[%d]: was not created by rookery bench; use DELETE /v1/users/{id}", i)
 		}
 		runs[run] = true
 	}
 	if len(runs) > benchRunsMax {
-		return nil, badRequest("users: may be of at most %d runs", benchRunsMax)
+		return nil, badRequest("users: may belong to at most %d bench runs", benchRunsMax)
 	}
 	NoteTarget(r, "prefixes", strings.Join(slices.Sorted(maps.Keys(runs)), " "))
 	NoteTarget(r, "count", strconv.Itoa(len(in.Users)))

@@ -44,7 +44,7 @@ func checkInputs(r *http.Request, inputs destructive.Inputs) error {
 
 	body, err := readText(r, smallBody)
 	if err != nil {
-		return badRequest("body: this call takes none")
+		return badRequest("body: must be empty for this call")
 	}
 	if f := inputs.CheckUnread(body); f != nil {
 		return faultError(f)

@@ -41,7 +41,7 @@ func Guard(next http.Handler, bound net.Addr, names []string) http.Handler {
 		case crossSite(r):
 			refuse(w, r, http.StatusForbidden, errors.New("the admin address does not accept requests from the pages of another site"))
 		case loopback && notIP != nil && !slices.Contains(known, host):
-			refuse(w, r, http.StatusForbidden, fmt.Errorf("the admin address does not answer to the Host %q; use localhost or an IP address, or add the name to --admin-host", host))
+			refuse(w, r, http.StatusForbidden, fmt.Errorf("the admin address does not accept the Host %q; use localhost or an IP address, or add the name to --admin-host", host))
 		case r.ContentLength > bodyMax(r):
 			refuse(w, r, http.StatusRequestEntityTooLarge, fmt.Errorf("body: has more than %d bytes", bodyMax(r)))
 		default:

@@ -36,7 +36,7 @@ func (owner ownerLookup) refuseOtherUsers(next http.Handler, bound net.Addr, dat
 
 	o := operators{uid: os.Geteuid(), unmapped: overflowUID(), group: ownGroup(), owner: owner}
 	if err := owner.try(bound); err != nil {
-		log.Info("this system does not tell who connects to the admin address, so the address wants a token", "file", adminkey.LocalFile(data), "cause", err)
+		log.Info("this system cannot identify local callers of the admin address, so the address requires a token", "file", adminkey.LocalFile(data), "cause", err)
 		o.owner = func(_, _ netip.AddrPort) (int, error) { return 0, err }
 	}
 	withToken := requireLocalToken(next, bound, data, o.group, log)
@@ -59,7 +59,7 @@ func (owner ownerLookup) try(bound net.Addr) error {
 	}
 	uid, err := owner(addrPort(c.LocalAddr().String()), addrPort(c.RemoteAddr().String()))
 	if err == nil && uid != os.Geteuid() {
-		err = fmt.Errorf("the kernel names user %d as the owner of the node's own socket", uid)
+		err = fmt.Errorf("the kernel reports user %d as the owner of the node's own socket", uid)
 	}
 	return errors.Join(err, c.Close())
 }
@@ -68,7 +68,7 @@ func (owner ownerLookup) try(bound net.Addr) error {
 func requireLocalToken(next http.Handler, bound net.Addr, data string, group *user.Group, log *slog.Logger) http.Handler {
 	const cause = "the node cannot identify the caller as root, its own user or a member of its own group"
 	token := adminkey.NewLocalToken(bound.String())
-	refusal := fmt.Errorf("%s; use sudo or join that group; as one of those users, give `rookery ctl` --admin-token-file %q, or send that file's text as Authorization: Bearer",
+	refusal := fmt.Errorf("%s; use sudo or join that group. If you are already one of those users, run `rookery ctl` with --admin-token-file %q, or send that file's content as Authorization: Bearer",
 		cause, adminkey.LocalFile(data))
 
 	if err := adminkey.WriteLocalToken(data, token); err != nil {

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-var errToken = errors.New("the admin token is missing or wrong; give `rookery ctl` the node's --admin-token-file, or send Authorization: Bearer")
+var errToken = errors.New("the admin token is missing or wrong; run `rookery ctl` with the node's --admin-token-file, or send Authorization: Bearer")
 
 // RequireToken refuses every request without the bearer token, except the probes.
 func RequireToken(next http.Handler, token string) http.Handler {

@@ -24,7 +24,7 @@ func TestMembersAreAddedBelowTheLevel(t *testing.T) {
 		case r.GetSetMember() != nil:
 			return refused(fault.PermissionDenied, fault.ReasonBanned, "user: is banned"), nil
 		}
-		return refused(fault.Internal, "", "the node that holds this group does not know the request"), nil
+		return refused(fault.Internal, "", "the node that holds this group does not support the request"), nil
 	}
 	out := w.do(http.MethodPost, "/v1/groups/g_club/members", `{"users":["carol","eve"]}`)
 	if want := `{"notAdded":[{"user":"eve","code":"permission_denied","reason":"banned"}]}`; strings.TrimSpace(out.Body.String()) != want {

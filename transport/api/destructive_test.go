@@ -102,8 +102,8 @@ func TestClearingAsClientsAskForIt(t *testing.T) {
 		{"", `{"id":"` + idText + `"}`, "id: belongs in the query"},
 		{"", "id=" + idText, "id: belongs in the query"},
 		{"", `{"before":null}`, "before: unknown field"},
-		{"", `["` + idText + `"]`, "body: this call takes none"},
-		{"", `{} {"id":1}`, "body: this call takes none"},
+		{"", `["` + idText + `"]`, "body: must be empty for this call"},
+		{"", `{} {"id":1}`, "body: must be empty for this call"},
 		{"?id=" + idText + "&id=" + idText, "", "id: is given twice"},
 		{"?a;id=" + idText, "", "query: is not well-formed"},
 	} {

@@ -137,7 +137,7 @@ func TestRedeemFailures(t *testing.T) {
 
 // The secret goes only to the endpoint that the configured issuer names.
 func TestRedeemChecksDiscovery(t *testing.T) {
-	for member, logs := range map[string]string{"issuer": "must be the same", "token_endpoint": "must begin with https"} {
+	for member, logs := range map[string]string{"issuer": "setting must match", "token_endpoint": "must begin with https"} {
 		p := newProvider(t, exchange.Config{Secret: clientSecret}, grant)
 		p.document[member] = "other"
 		if out := p.redeem(codeBody); out.Code != 503 || p.calls.Load() != 0 || !strings.Contains(p.log.String(), logs) {

@@ -97,9 +97,9 @@ func CheckClaims(user, device string) error {
 	case user == device:
 		return fmt.Errorf("the user claim and the device claim are both %q", user)
 	case slices.Contains(standing, user):
-		return fmt.Errorf("the claim %q has a meaning of its own", user)
+		return fmt.Errorf("the claim %q is reserved", user)
 	case slices.Contains(append(standing, "sub"), device):
-		return fmt.Errorf("the claim %q has a meaning of its own", device)
+		return fmt.Errorf("the claim %q is reserved", device)
 	}
 	return nil
 }
@@ -182,7 +182,7 @@ func (i Issuer) isNamed(iss string) bool {
 	return strings.TrimRight(iss, "/") == strings.TrimRight(i.Name, "/")
 }
 
-var errOtherIssuer = fmt.Errorf("%w: its iss is not the server's setting issuer", ErrTokenInvalid)
+var errOtherIssuer = fmt.Errorf("%w: its iss does not match the server's issuer setting", ErrTokenInvalid)
 
 var errNoAudience = fmt.Errorf("%w: it may be for another service: the server needs issuer-audience", ErrTokenInvalid)
 
@@ -425,7 +425,7 @@ func externalError(err error) error {
 	case errors.Is(err, jwt.ErrTokenInvalidIssuer):
 		return fmt.Errorf("%w: another issuer signed it", ErrTokenInvalid)
 	case errors.Is(err, jwt.ErrTokenInvalidAudience):
-		return fmt.Errorf("%w: it is for another audience than the server's issuer-audience", ErrTokenInvalid)
+		return fmt.Errorf("%w: its audience does not match the server's issuer-audience", ErrTokenInvalid)
 	case errors.Is(err, jwt.ErrTokenRequiredClaimMissing):
 		return fmt.Errorf("%w: a claim is missing: exp or aud", ErrTokenInvalid)
 	default:

@@ -387,10 +387,10 @@ func TestIssuerFaults(t *testing.T) {
 	ring := &keyring{}
 	for want, issuer := range map[string]Issuer{
 		"Name is empty": {Keys: &testIssuer{}}, "own tokens": {Name: "c1", Keys: &testIssuer{}}, "Keys is nil": {Name: "x"},
-		"are both":      {Name: "x", Keys: &testIssuer{}, UserClaim: "u", DeviceClaim: "u"},
-		"\"iss\" has a": {Name: "x", Keys: &testIssuer{}, UserClaim: "iss"},
-		"\"sub\" has a": {Name: "x", Keys: &testIssuer{}, UserClaim: "u", DeviceClaim: "sub"},
-		"Leeway":        {Name: "x", Keys: &testIssuer{}, Leeway: time.Hour},
+		"are both":            {Name: "x", Keys: &testIssuer{}, UserClaim: "u", DeviceClaim: "u"},
+		"\"iss\" is reserved": {Name: "x", Keys: &testIssuer{}, UserClaim: "iss"},
+		"\"sub\" is reserved": {Name: "x", Keys: &testIssuer{}, UserClaim: "u", DeviceClaim: "sub"},
+		"Leeway":              {Name: "x", Keys: &testIssuer{}, Leeway: time.Hour},
 	} {
 		if _, err := NewTokens(TokensConfig{Cluster: "c1", Keys: ring, Issuer: &issuer}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)

@@ -27,7 +27,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		limited: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "rookery_auth_limited_total", Help: "Requests refused by a rate limit, by limiter."}, []string{"limiter"}),
 		evicted: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "rookery_auth_limiter_forgotten_total", Help: "Buckets evicted because a limiter's table was full."}, []string{"limiter"}),
+			Name: "rookery_auth_limiter_forgotten_total", Help: "Token buckets evicted because a rate limiter's table was full."}, []string{"limiter"}),
 		hashing: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "rookery_auth_passwords_hashing", Help: "Passwords being hashed now."}),
 		waiting: prometheus.NewGauge(prometheus.GaugeOpts{
@@ -37,7 +37,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		offloaded: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "rookery_auth_passwords_aside_total", Help: "Passwords hashed by a low-priority child process."}),
 		seconds: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "rookery_auth_password_seconds", Help: "Time to hash one password, excluding the queue.",
+			Name: "rookery_auth_password_seconds", Help: "Time to hash one password, excluding time in the queue.",
 			Buckets: prometheus.ExponentialBuckets(0.005, 2, 10)}),
 	}
 	m.verified = m.tokens.WithLabelValues("verified")

@@ -88,7 +88,7 @@ func TestTokensAsProvidersWriteThem(t *testing.T) {
 		{"milliseconds", sign(edDSA, `"exp":1900000000000,"sub":"alice"`), "not milliseconds"},
 		{"Okta's org server", sign(edDSA+`,"typ":"application/okta-internal-at+jwt"`, alice), "its typ"},
 		{"a slash, and no signature", "e30." + b64([]byte(`{"iss":"`+issuerName+`/"}`)) + ".", "malformed"},
-		{"another issuer", "e30." + b64([]byte(`{"iss":"https://sts.example/"}`)) + ".", "its iss is not"},
+		{"another issuer", "e30." + b64([]byte(`{"iss":"https://sts.example/"}`)) + ".", "its iss does not match"},
 		{"opaque", "2YotnFZFEjr1zCsicMWpAA", "opaque"},
 		{"str(bytes)", "b'" + good + "'", "Python"},
 		{"jq without -r", `"` + good + `"`, "in quotes"},

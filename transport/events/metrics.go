@@ -27,9 +27,9 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		return prometheus.Opts{Namespace: "rookery", Subsystem: "events", Name: name, Help: help}
 	}
 	m := &Metrics{
-		open: prometheus.NewGauge(prometheus.GaugeOpts(opts("streams", "Event streams open."))),
+		open: prometheus.NewGauge(prometheus.GaugeOpts(opts("streams", "Open event streams."))),
 		ended: prometheus.NewCounterVec(prometheus.CounterOpts(opts("ended_total",
-			"Event streams that ended, by close code, or 'lost' or 'stuck'.")), []string{"end"}),
+			"Event streams that ended, by close code, or 'lost' (the client disconnected) or 'stuck' (the client stopped reading).")), []string{"end"}),
 		refused: prometheus.NewCounterVec(prometheus.CounterOpts(opts("refused_total",
 			"Event streams that were refused, by reason.")), []string{"reason"}),
 		bytes: prometheus.NewCounter(prometheus.CounterOpts(opts("bytes_total", "Bytes written to event streams."))),

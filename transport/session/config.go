@@ -90,7 +90,7 @@ func (c Config) Validate() error {
 	for name, r := range map[string]Rate{
 		"sends": c.Limits.Sends, "typing": c.Limits.Typing, "watch": c.Limits.Watch, "signals": c.Limits.Signals, "frames": c.Limits.Frames, "hellos": c.Limits.Hellos,
 	} {
-		check(r.PerSecond > 0 && r.Burst > 0, "rate of %s: %v a second, burst %d: must be above 0", name, r.PerSecond, r.Burst)
+		check(r.PerSecond > 0 && r.Burst > 0, "rate of %s: %v per second, burst %d: must be above 0", name, r.PerSecond, r.Burst)
 	}
 	return errors.Join(errs...)
 }

@@ -83,7 +83,7 @@ func TestHelloThatComesTooSoon(t *testing.T) {
 	s.trace = nil
 	s.open()
 	s.write(`{"ref":3,"hello":{"token":"good"}}`, `{"ping":{}}`)
-	s.expect("pause", `< {"ref":3,"error":{"code":"rate_limited","message":"hello: this device connected too often, more than 0.5 times a second","retryable":true,"retryAfterMs":2001}}`)
+	s.expect("pause", `< {"ref":3,"error":{"code":"rate_limited","message":"hello: this device connected too often, more than 0.5 times per second","retryable":true,"retryAfterMs":2001}}`)
 	s.write(`{"ref":4,"hello":{"token":"good"}}`, `{"ping":{}}`)
 	s.now = s.now.Add(1900 * time.Millisecond)
 	s.g.Sweep()

@@ -57,7 +57,7 @@ func (q *deadlines) expire() {
 			if s.retryHello {
 				code = CloseUnavailable // nothing is wrong with its token
 			}
-			q.g.close(s, code, "hello was refused and not repeated in time")
+			q.g.close(s, code, "hello was refused and not retried in time")
 		default:
 			q.g.closeUnsure(s)
 		}

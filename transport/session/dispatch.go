@@ -56,7 +56,7 @@ func (g *Gateway) decode(s *session, m *frames.Message) (more bool) {
 	case err != nil:
 		g.malformed(s, err)
 	case s.state == awaitingHello && g.decoder.Tokens() > anonymousTokens:
-		g.close(s, CloseMalformed, "the message is too long and holds no valid hello")
+		g.close(s, CloseMalformed, "the message is too long and contains no valid hello")
 	}
 	return len(m.Rest) > 0 && !s.ended()
 }
@@ -138,7 +138,7 @@ func (g *Gateway) dispatch(s *session, f *clientpb.ClientFrame, broken *nodepb.F
 		return
 	}
 	if g.activity(s).frames.take(g.clock(), 1, g.cfg.Limits.Frames) > 0 {
-		broken = fault.New(fault.RateLimited, "", "frames: more than %g a second", g.cfg.Limits.Frames.PerSecond)
+		broken = fault.New(fault.RateLimited, "", "frames: more than %g per second", g.cfg.Limits.Frames.PerSecond)
 	}
 	if broken == nil && (f.GetSend() != nil || f.GetSignalTo() != nil) {
 		broken = g.refuseOutdated(s)
@@ -169,7 +169,7 @@ func (g *Gateway) dispatch(s *session, f *clientpb.ClientFrame, broken *nodepb.F
 	case *clientpb.ClientFrame_Ping:
 		g.pings.answer(s, f.GetRef())
 	case *clientpb.ClientFrame_Hello:
-		g.close(s, CloseMalformed, "hello: the session has begun already")
+		g.close(s, CloseMalformed, "hello: the session has already started")
 	}
 }
 

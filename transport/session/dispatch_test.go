@@ -66,7 +66,7 @@ func TestMessageBeforeHelloGetsOneTurn(t *testing.T) {
 	s := newScene(t, nil)
 	s.open()
 	s.write(`{"watch":{"users":[` + strings.Repeat(`"a",`, anonymousTokens) + `1]}}`)
-	s.expect(`< {"error"…`, "close 4100 the message is too long and holds no valid hello")
+	s.expect(`< {"error"…`, "close 4100 the message is too long and contains no valid hello")
 }
 
 // offend makes that many devices send bad acks whenever they are read, for two minutes. It

@@ -71,7 +71,7 @@ func (h *handshake) frame(s *session, f *clientpb.ClientFrame, broken *nodepb.Fa
 	}
 	switch {
 	case broken != nil && s.broken >= limits.BrokenHellos:
-		h.g.close(s, CloseMalformed, "too many broken frames before hello")
+		h.g.close(s, CloseMalformed, "too many malformed frames before hello")
 	case broken != nil:
 		s.broken++
 		h.g.fault(s, f.GetRef(), "", broken)
@@ -251,7 +251,7 @@ type rejection struct {
 // hello could succeed, because a client that ignores the response would reconnect at once.
 func (h *handshake) reject(s *session, wait time.Duration) {
 	h.metrics.RejectedHellos.Inc()
-	f := fault.New(fault.RateLimited, "", "hello: this device connected too often, more than %g times a second", h.cfg.Limits.Hellos.PerSecond)
+	f := fault.New(fault.RateLimited, "", "hello: this device connected too often, more than %g times per second", h.cfg.Limits.Hellos.PerSecond)
 	f.RetryAfterMs = uint32(min(wait.Milliseconds()+1, math.MaxUint32))
 	h.g.fault(s, s.ref, "", f)
 	s.state = rejected

@@ -101,7 +101,7 @@ func (q *ruleQueue) watch(s *session, user string) {
 
 func (q *ruleQueue) check(s *session, a rules.Action, peer string, done func(rules.Result)) {
 	if q.count >= limits.RuleChecks || q.byConn[s.conn] >= limits.RuleChecksEach {
-		done(rules.Result{Refusal: fault.New(fault.Unavailable, "", "too many frames wait for the server's rules; try again")})
+		done(rules.Result{Refusal: fault.New(fault.Unavailable, "", "too many frames are waiting for permission checks; try again")})
 		return
 	}
 	q.count++

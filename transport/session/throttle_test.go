@@ -168,7 +168,7 @@ func TestBrokenFramesBeforeHello(t *testing.T) {
 		t.Errorf("%d errors", n)
 	}
 	s.write(`{"hello":{"tokn":"good"}}`, `{"hello":{"tokn":"good"}}`)
-	s.expect("close 4100 too many broken frames before hello")
+	s.expect("close 4100 too many malformed frames before hello")
 }
 
 // A watch of many users takes as much of the rate as many watches.

@@ -89,17 +89,17 @@ func (v *Violation) Error() string { return fmt.Sprintf("websocket: %s (%d)", v.
 
 // The violations.
 var (
-	ErrReserved      = &Violation{CloseProtocol, "reserved bits are set"}                     // 5.2
-	ErrOpcode        = &Violation{CloseProtocol, "reserved opcode"}                           // 5.2
-	ErrUnmasked      = &Violation{CloseProtocol, "frame is not masked"}                       // 5.1
-	ErrLength        = &Violation{CloseProtocol, "length is not minimally encoded"}           // 5.2
-	ErrControlFinal  = &Violation{CloseProtocol, "control frame is fragmented"}               // 5.5
-	ErrControlLength = &Violation{CloseProtocol, "control frame exceeds 125 bytes"}           // 5.5
-	ErrContinuation  = &Violation{CloseProtocol, "continuation of nothing"}                   // 5.4
-	ErrInterleaved   = &Violation{CloseProtocol, "message begun inside a fragmented one"}     // 5.4
-	ErrCloseLength   = &Violation{CloseProtocol, "close frame of one byte"}                   // 5.5.1
-	ErrCloseCode     = &Violation{CloseProtocol, "close code may not be sent"}                // 7.4
-	ErrCloseReason   = &Violation{CloseInvalidData, "reason of the close frame is not UTF-8"} // 5.5.1
-	ErrText          = &Violation{CloseInvalidData, "text message is not UTF-8"}              // 8.1
-	ErrTooBig        = &Violation{CloseTooBig, "message exceeds this server's limit on size"} // 10.4
+	ErrReserved      = &Violation{CloseProtocol, "reserved bits are set"}                            // 5.2
+	ErrOpcode        = &Violation{CloseProtocol, "reserved opcode"}                                  // 5.2
+	ErrUnmasked      = &Violation{CloseProtocol, "frame is not masked"}                              // 5.1
+	ErrLength        = &Violation{CloseProtocol, "length is not minimally encoded"}                  // 5.2
+	ErrControlFinal  = &Violation{CloseProtocol, "control frame is fragmented"}                      // 5.5
+	ErrControlLength = &Violation{CloseProtocol, "control frame exceeds 125 bytes"}                  // 5.5
+	ErrContinuation  = &Violation{CloseProtocol, "continuation frame without a message to continue"} // 5.4
+	ErrInterleaved   = &Violation{CloseProtocol, "new message inside a fragmented message"}          // 5.4
+	ErrCloseLength   = &Violation{CloseProtocol, "close frame of one byte"}                          // 5.5.1
+	ErrCloseCode     = &Violation{CloseProtocol, "close code may not be sent"}                       // 7.4
+	ErrCloseReason   = &Violation{CloseInvalidData, "reason of the close frame is not UTF-8"}        // 5.5.1
+	ErrText          = &Violation{CloseInvalidData, "text message is not UTF-8"}                     // 8.1
+	ErrTooBig        = &Violation{CloseTooBig, "message exceeds this server's limit on size"}        // 10.4
 )

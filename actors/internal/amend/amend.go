@@ -49,7 +49,7 @@ func (c Chat) Check(m *nodepb.Send) (*nodepb.Send, *nodepb.Fault, error) {
 	case t.byOther && content.GetReaction() == nil:
 		return m, fault.New(fault.PermissionDenied, "", "replyTo: only its author may edit or delete a message; an admin or the backend can remove it"), nil
 	case content.GetDelete() != nil && t.isChange():
-		return m, fault.New(fault.FailedPrecondition, "", "replyTo: names a change, not a message; to take a reaction back, send one with an empty emoji"), nil
+		return m, fault.New(fault.FailedPrecondition, "", "replyTo: refers to an edit, deletion or reaction, not a message; to remove a reaction, send one with an empty emoji"), nil
 	case content.GetDelete() != nil:
 		return withTTL(m, 0), nil, nil
 	}
@@ -91,7 +91,7 @@ func (t target) refuseEdit(edit *contentpb.Edit, m *nodepb.Send) *nodepb.Fault {
 	case kind == clientpb.Kind_ENCRYPTED && m.GetOrigin().GetDevice() != 0:
 		return nil // a client with an encryption of its own may put ciphertext into an edit
 	case kind == clientpb.Kind_ENCRYPTED, kind == clientpb.Kind_LOCATION, kind == clientpb.Kind_CONTACT, kind == clientpb.Kind_CONTROL:
-		return fault.New(fault.FailedPrecondition, "", "replyTo: names a message of kind %s, which has no text to edit", kind)
+		return fault.New(fault.FailedPrecondition, "", "replyTo: refers to a message of kind %s, which has no text to edit", kind)
 	case kind != clientpb.Kind_CUSTOM && edit.GetCustom().GetType() != "":
 		return fault.New(fault.FailedPrecondition, "", "payload: edit.custom replaces only a CUSTOM message, and this one is of kind %s", kind)
 	}

@@ -69,7 +69,7 @@ func (d *directory) Step(ctx actor.Context, in actor.Input) actor.Output {
 	case *nodepb.Ask_NameIndex:
 		return d.nameIndex(ask)
 	}
-	f := fault.New(fault.Internal, "", "the node that holds this shard does not know the request")
+	f := fault.New(fault.Internal, "", "the node that holds this shard does not support the request")
 	return only(actor.ToConn{Msg: &nodepb.Answer{Request: ask.GetRequest(), Body: &nodepb.Answer_Fault{Fault: f}}})
 }
 

@@ -21,7 +21,7 @@ const (
 )
 
 // NoLeader is why a node waits although its links work.
-const NoLeader = "the meta group (group 0) has no reachable leader. Start a majority of the data nodes; `rookery ctl status` on a member names the missing ones"
+const NoLeader = "the meta group (group 0) has no reachable leader. Start a majority of the data nodes; `rookery ctl status` on a member lists the missing nodes"
 
 // stage is the progress of admission, which a node goes through at each start:
 //

@@ -95,7 +95,7 @@ func perform(m *control.Control, from string, ask *controlpb.Request, done func(
 	case *controlpb.Request_RaiseLevel:
 		m.RaiseLevel(feature.Level(b.RaiseLevel.GetLevel()), b.RaiseLevel.GetNodes(), b.RaiseLevel.GetDryRun(), simple)
 	default:
-		done(&controlpb.Response{Outcome: controlpb.Outcome_REFUSED, Reason: "the leader of the meta group does not know this request; it may run an older version"})
+		done(&controlpb.Response{Outcome: controlpb.Outcome_REFUSED, Reason: "the leader of the meta group does not support this request; it may run an older version"})
 	}
 }
 

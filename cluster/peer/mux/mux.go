@@ -74,7 +74,7 @@ func New(wake func(), log *slog.Logger, r prometheus.Registerer) *Mux {
 	m := &Mux{
 		onExit: func(string) {}, wake: wake, log: log,
 		received: counter("rookery_office_bodies_total", "Messages received from other nodes, by kind."),
-		dropped:  counter("rookery_office_dropped_total", "Messages from other nodes dropped because the queue was full or the kind is unknown, by kind."),
+		dropped:  counter("rookery_office_dropped_total", "Messages from other nodes that were dropped because the queue was full or their kind was unknown, by kind."),
 	}
 	m.notFull.L = &m.mu
 	return m

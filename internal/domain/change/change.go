@@ -70,7 +70,7 @@ func Check(payload []byte) (*contentpb.Content, error) {
 	c := Read(payload)
 	switch custom := c.GetEdit().GetCustom(); {
 	case c == nil:
-		return nil, fmt.Errorf("%s: has a name twice, text that is not Unicode, a number out of range, or over %d levels", name, maxDepth-4)
+		return nil, fmt.Errorf("%s: has a duplicate key, text that is not Unicode, a number out of range, or more than %d levels of nesting", name, maxDepth-4)
 	case !bytes.Contains(payload, []byte(`"`+name+`"`)): // actors look for these bytes before they decode
 		return nil, fmt.Errorf("%s: write this name without escapes", name)
 	case custom.GetData() != nil && custom.GetType() == "":

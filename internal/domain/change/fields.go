@@ -48,7 +48,7 @@ func checkFields(name string, top object) error {
 	}
 	for _, other := range top.given() {
 		if isContent := forms[other] != "" || slices.Contains(otherContent, other); isContent && other != name {
-			return fmt.Errorf("%s: cannot stand beside %s; a payload has one change, such as %s", other, name, forms[name])
+			return fmt.Errorf("%s: cannot be combined with %s; a payload has one change, such as %s", other, name, forms[name])
 		}
 	}
 	if name == "edit" && strictjson.IsObject(top["data"]) {

@@ -31,5 +31,5 @@ func NameTaken() *nodepb.Fault { return New(AlreadyExists, "", "user: the name i
 
 // SpellingTaken is the error for registering an id that differs from another only in case.
 func SpellingTaken() *nodepb.Fault {
-	return New(AlreadyExists, "", "user: the name is taken, in another spelling of upper and lower case")
+	return New(AlreadyExists, "", "user: the name is taken, by a name that differs only in case")
 }

@@ -14,10 +14,12 @@ import (
 
 // intro uses ' for a backquote, which a raw string cannot hold.
 const intro = `
-An error has a 'code', sometimes a 'reason' that narrows the code, and a 'message' for people ('detail' in REST). Decide by 'code', then
-by 'reason'. The lists may grow, so treat an unknown code by the field 'retryable'. If an error has 'retryAfterMs', wait at least that long.
+An error has a 'code', sometimes a 'reason' that narrows the code, and a 'message' for people to read ('detail' in REST). Handle an error by its
+'code' first, and then by its 'reason'. New codes and reasons may be added. For a code that you do not recognise, use the 'retryable' field to decide whether
+to retry. If an error has 'retryAfterMs', wait at least that long before you retry.
 
-The outbox holds the messages for which a client has no 'sent' yet. The [protocol](../protocol.md) explains it, and lists the close codes of the WebSocket.
+On this page, the outbox means the messages that a client has sent, but that the server has not yet acknowledged with a 'sent' frame. The
+[protocol](../protocol.md) explains the outbox, and lists the WebSocket close codes.
 `
 
 // constant is a string constant of this package, with its comment.

@@ -14,31 +14,31 @@ type Code string
 
 // The codes. Append only: clients are written against them. Their comments go into docs/reference/errors.md.
 const (
-	// InvalidArgument: The request is invalid. Fix the field that the message names.
+	// InvalidArgument: The request is invalid. Fix the field that the error message identifies.
 	InvalidArgument Code = "invalid_argument"
 	// Unauthenticated: The credentials are missing or not valid. Get a new token.
 	Unauthenticated Code = "unauthenticated"
-	// PermissionDenied: The caller may not do this. Do not repeat the request.
+	// PermissionDenied: The caller is not allowed to do this. Do not retry.
 	//
-	// The reasons `start_chats`, `create_groups`, `edit_profile`, `look_up` and `encrypt` name a rule for users
-	// (docs/reference/moderation.md). Hide the actions that `welcome.cannot` lists.
+	// The reasons `start_chats`, `create_groups`, `edit_profile`, `look_up` and `encrypt` mean that the operator has disabled that action for users
+	// (docs/reference/moderation.md). In your app, hide the actions that `welcome.cannot` lists.
 	PermissionDenied Code = "permission_denied"
-	// NotFound: No such user, device, message, media or upload is visible to you.
+	// NotFound: The user, device, message, media file or upload does not exist, or is not visible to the caller.
 	NotFound Code = "not_found"
 	// AlreadyExists: The name is taken. Choose another name.
 	AlreadyExists Code = "already_exists"
-	// FailedPrecondition: The request conflicts with the current state. A call or option that a new version adds
-	// also gets this code, until the operator has finished the upgrade (docs/upgrading.md).
+	// FailedPrecondition: The request conflicts with the current state. The server also returns this code for a call or option
+	// that is new in its version, until the operator has finalized the upgrade (docs/upgrading.md).
 	FailedPrecondition Code = "failed_precondition"
-	// PayloadTooLarge: The message, body or file is too large. Drop it.
+	// PayloadTooLarge: The message, body or file is too large. Do not retry.
 	PayloadTooLarge Code = "payload_too_large"
-	// MailboxFull: A mailbox has no room for the message. Retry after `retryAfterMs`, in order.
+	// MailboxFull: A mailbox is full, so the message cannot be queued. Retry after `retryAfterMs`, keeping the messages in order.
 	MailboxFull Code = "mailbox_full"
 	// RateLimited: The caller has exceeded a limit. Retry after `retryAfterMs`.
 	RateLimited Code = "rate_limited"
-	// Unavailable: The server cannot do this now. Retry with backoff.
+	// Unavailable: The server is temporarily unable to handle the request. Retry with backoff.
 	Unavailable Code = "unavailable"
-	// Internal: The server has a bug, and has accepted nothing. Report the bug.
+	// Internal: The request failed because of a bug in the server, and was not accepted. Report the bug.
 	Internal Code = "internal"
 )
 
@@ -106,7 +106,7 @@ func GroupIsLate() *nodepb.Fault {
 
 // CopiesFull is the error for a sender whose other devices have too many copies waiting.
 func CopiesFull() *nodepb.Fault {
-	return New(MailboxFull, ReasonOwnCopies, "to: too many copies wait for a device of yours that is away: unlink it, or have it connect")
+	return New(MailboxFull, ReasonOwnCopies, "to: too many copies of your messages are queued for one of your devices that is offline; connect or unlink that device")
 }
 
 // Unchecked is the error for a message that has no verdict of the before-send hook.

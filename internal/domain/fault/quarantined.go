@@ -11,7 +11,7 @@ const QuarantineWait = 5 * time.Second
 
 // Quarantined returns the fault with which a quarantined actor of a kind, such as "user", refuses a request.
 func Quarantined(kind string) *nodepb.Fault {
-	f := New(Unavailable, ReasonQuarantined, "the %s is quarantined after a fault of the server; try again later, and tell the operator if this lasts", kind)
+	f := New(Unavailable, ReasonQuarantined, "the %s is quarantined after a server error; try again later, and tell the operator if this persists", kind)
 	f.RetryAfterMs = uint32(QuarantineWait.Milliseconds())
 	return f
 }

@@ -113,7 +113,7 @@ func (d *Decoder) protobufFrame(body []byte) (*clientpb.ClientFrame, *nodepb.Fau
 		if path, ok := clientFrame.count(body, &left); !ok || path != "" {
 			d.tokens += max(0, limits.FrameTokens-left-freeFields)
 			if !ok {
-				return nil, nil, &MalformedError{Reason: "a frame holds a group, which proto3 does not have"}
+				return nil, nil, &MalformedError{Reason: "a frame contains a protobuf group, which proto3 does not have"}
 			}
 			return wireStub(body), invalid(path, "is too long: more than %d fields in one frame", limits.FrameTokens), nil
 		}
@@ -254,7 +254,7 @@ var bodyNames = func() string {
 // emptyFrame returns a fault if the frame has no body.
 func emptyFrame(f *clientpb.ClientFrame) *nodepb.Fault {
 	if f.Body == nil {
-		return fault.New(fault.InvalidArgument, "", "the frame holds none of %s", bodyNames)
+		return fault.New(fault.InvalidArgument, "", "the frame contains none of %s", bodyNames)
 	}
 	return nil
 }

@@ -24,7 +24,7 @@ func NewTyping(m *clientpb.Typing, path string) (*nodepb.Typing, *nodepb.Fault) 
 	case err != nil:
 		return nil, invalid(path+"id", "%v", err)
 	case len(m.GetDraft()) > limits.Draft:
-		return nil, fault.New(fault.PayloadTooLarge, "", "%sdraft: has %d bytes, at most %d are taken", path, len(m.GetDraft()), limits.Draft)
+		return nil, fault.New(fault.PayloadTooLarge, "", "%sdraft: has %d bytes, and may have at most %d", path, len(m.GetDraft()), limits.Draft)
 	}
 	out.Id, out.Draft = id[:], m.GetDraft()
 	return out, nil

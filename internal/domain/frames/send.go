@@ -39,7 +39,7 @@ func NewSend(s *clientpb.Send, path string) (*nodepb.Send, *nodepb.Fault) {
 		return nil, invalid(path+"push", "must be one of NONE, NORMAL, URGENT")
 	}
 	if len(s.GetPayload()) > limits.Payload {
-		return nil, fault.New(fault.PayloadTooLarge, "", "%spayload: has %d bytes, at most %d are taken", path, len(s.GetPayload()), limits.Payload)
+		return nil, fault.New(fault.PayloadTooLarge, "", "%spayload: has %d bytes, and may have at most %d", path, len(s.GetPayload()), limits.Payload)
 	}
 	if out.Payloads, broken = targets(s.GetPayloads(), path); broken != nil {
 		return nil, broken
@@ -54,10 +54,10 @@ func NewSend(s *clientpb.Send, path string) (*nodepb.Send, *nodepb.Fault) {
 		return nil, broken
 	}
 	if out.Epoch = s.GetEpoch(); out.GetEpoch() != 0 && !IsGroup(to) {
-		return nil, invalid(path+"epoch", "only a message to a group has one")
+		return nil, invalid(path+"epoch", "is allowed only in a message to a group")
 	}
 	if out.KnownDevice = s.GetKnownDevice(); out.GetKnownDevice() != 0 && IsGroup(to) {
-		return nil, invalid(path+"knownDevice", "only a message to a user has one")
+		return nil, invalid(path+"knownDevice", "is allowed only in a message to a user")
 	}
 	if out.GetEpoch() != 0 {
 		out.Timer = s.Timer
@@ -77,7 +77,7 @@ func NewSend(s *clientpb.Send, path string) (*nodepb.Send, *nodepb.Fault) {
 // idSet validates a list of ids, and leaves out repetitions.
 func idSet(ids []string, limit int, check func(string) error, path, field string) (set []string, f *nodepb.Fault) {
 	if len(ids) > limit {
-		return nil, invalid(path+field, "has %d ids, at most %d are taken", len(ids), limit)
+		return nil, invalid(path+field, "has %d ids, and may have at most %d", len(ids), limit)
 	}
 	for i, id := range ids {
 		if err := check(id); err != nil {
@@ -141,11 +141,11 @@ func targets(payloads []*clientpb.DevicePayload, path string) ([]*nodepb.TargetP
 		}
 		k := key{p.GetUser(), p.GetDevice()}
 		if _, twice := seen[k]; twice {
-			return nil, invalid(fmt.Sprintf("%s[%d]", path, i), "names a device for the second time")
+			return nil, invalid(fmt.Sprintf("%s[%d]", path, i), "lists the same device twice")
 		}
 		seen[k] = struct{}{}
 		if bytes += len(p.GetPayload()); bytes > limits.DevicePayloads {
-			return nil, fault.New(fault.PayloadTooLarge, "", "%s: have more than %d bytes together", path, limits.DevicePayloads)
+			return nil, fault.New(fault.PayloadTooLarge, "", "%s: exceed %d bytes in total", path, limits.DevicePayloads)
 		}
 		out[i] = &nodepb.TargetPayload{User: p.GetUser(), Device: p.GetDevice(), Payload: p.GetPayload()}
 	}

@@ -32,7 +32,7 @@ const (
 var (
 	ErrUserEmpty   = errors.New("must not be empty")
 	ErrUserLong    = fmt.Errorf("must be at most %d bytes", limits.UserID)
-	ErrUserBytes   = errors.New("may hold only A-Z a-z 0-9 + - _ . @")
+	ErrUserBytes   = errors.New("may contain only A-Z a-z 0-9 + - _ . @")
 	ErrUserGroup   = errors.New("must not begin with g_, which marks groups")
 	ErrGroupPrefix = errors.New("must begin with g_")
 	ErrMessageID   = errors.New("must be a UUID such as 01935b3e-6f2c-7a4e-9d1b-2c3d4e5f6a7b")

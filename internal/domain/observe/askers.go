@@ -10,7 +10,7 @@ import (
 )
 
 // ErrBusy means that a node has reached limits.Observers.
-var ErrBusy = fmt.Errorf("%d such requests are running already; try again when one has ended", limits.Observers)
+var ErrBusy = fmt.Errorf("%d such requests are already running; try again when one has finished", limits.Observers)
 
 // askers is a short list that is read without a lock.
 type askers[T comparable] struct {

@@ -37,7 +37,7 @@ func (o *Observer) Debug(ctx context.Context) ([]byte, error) {
 	if askErr != nil && view != nil { // this node is stopping or was removed, so the archive has only its own files
 		for _, m := range view.Members {
 			if m.Node != o.cfg.Node {
-				failures = append(failures, observe.Failure{Node: m.Number, Error: "the asked node got no answers: " + askErr.Error()})
+				failures = append(failures, observe.Failure{Node: m.Number, Error: "the queried node got no responses: " + askErr.Error()})
 			}
 		}
 	}

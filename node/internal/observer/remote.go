@@ -139,7 +139,7 @@ func explain(err error) string {
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 		return "no answer in time"
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		return "the connection to it has ended"
+		return "the connection to it was closed"
 	case errors.Is(err, fs.ErrNotExist): // it answered 404
 		return "its version is too old for this request"
 	case errors.Is(err, peer.ErrNoTunnel), errors.Is(err, peer.ErrUnknown):

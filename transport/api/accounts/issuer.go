@@ -29,7 +29,7 @@ func (a *API) issuerUser(c *rest.Call, user, password string) (string, *nodepb.F
 		return "", rest.TokenFault("Authorization", err)
 	}
 	if user != "" && user != proven {
-		return "", fault.New(fault.PermissionDenied, "", "user: is not the user of the token")
+		return "", fault.New(fault.PermissionDenied, "", "user: does not match the user in the token")
 	}
 	return proven, a.limitUser(proven)
 }
@@ -78,7 +78,7 @@ func (a *API) confirmWithIssuer(c *rest.Call, token, password string) (string, *
 	case err != nil:
 		return "", fault.New(fault.PermissionDenied, fault.ReasonWrongPassword, "token: %v", err)
 	case proven != c.Caller.User:
-		return "", fault.New(fault.PermissionDenied, fault.ReasonWrongPassword, "token: is another user's")
+		return "", fault.New(fault.PermissionDenied, fault.ReasonWrongPassword, "token: belongs to another user")
 	}
 	hash, _, f := credentials(c, proven)
 	return hash, f

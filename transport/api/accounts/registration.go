@@ -53,7 +53,7 @@ func (a *API) register(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 	case a.Tokens.External():
 		return rest.Reply{}, issuerOnly("registration is off")
 	case mode == Pending:
-		return rest.Reply{}, fault.New(fault.Unavailable, "", "this node has not yet heard from its cluster who may register; try again")
+		return rest.Reply{}, fault.New(fault.Unavailable, "", "this node has not yet received the registration setting from its cluster; try again")
 	case mode == Closed:
 		return rest.Reply{}, fault.New(fault.PermissionDenied, fault.ReasonClosed, "registration is closed")
 	}
@@ -111,7 +111,7 @@ func invited(c *rest.Call, mode Mode, step func(c *rest.Call, code, user string)
 	if mode != Invite {
 		return nil
 	}
-	refused := fault.New(fault.PermissionDenied, fault.ReasonInvite, "invite: a valid invitation is needed; the server's operator makes one with `rookery ctl invite`")
+	refused := fault.New(fault.PermissionDenied, fault.ReasonInvite, "invite: a valid invitation is needed; the server's operator creates one with `rookery ctl invite`")
 	if code == "" {
 		return refused
 	}
@@ -121,7 +121,7 @@ func invited(c *rest.Call, mode Mode, step func(c *rest.Call, code, user string)
 		return refused
 	case err != nil:
 		c.Log.Warn("invitation could not be redeemed", "err", err)
-		return fault.New(fault.Unavailable, fault.ReasonOutcomeUnknown, "the invitation could not be checked; repeat the same request")
+		return fault.New(fault.Unavailable, fault.ReasonOutcomeUnknown, "the invitation could not be checked; retry the same request")
 	}
 	return f
 }
@@ -167,7 +167,7 @@ func (a *API) approved(c *rest.Call, mode Mode, r webhook.Registration) *nodepb.
 	case errors.Is(err, webhook.ErrBusy):
 		return fault.New(fault.Unavailable, "", "too many registrations at once; try again")
 	case err != nil:
-		c.Log.Warn("the registration webhook did not decide", "user", r.User, "err", err)
+		c.Log.Warn("the registration webhook returned no decision", "user", r.User, "err", err)
 		return fault.New(fault.Unavailable, "", "the registration service is not answering; try again")
 	case !verdict.Allow && verdict.Message != "":
 		return fault.New(fault.PermissionDenied, fault.ReasonRefused, "%s", verdict.Message)

@@ -23,7 +23,7 @@ func (r removal) inBranches(group string) *nodepb.Fault {
 	case f != nil:
 		return f
 	case found == nil:
-		return fault.New(fault.NotFound, "", "message: its group is deleted and does not know it; if the deletion was recent, name its author with ?author=")
+		return fault.New(fault.NotFound, "", "message: its group was deleted and has no record of it; if the deletion was recent, specify the message's author with ?author=")
 	case !r.older:
 		return nil
 	}

@@ -57,5 +57,5 @@ func (r removal) deleteUpload(author, id string) *nodepb.Fault {
 
 func filesUnknown() *nodepb.Fault {
 	return fault.New(fault.FailedPrecondition, "",
-		"media: the server no longer stores the message, so it does not know its files; delete those by their ids, and remove the message without media")
+		"media: the server no longer stores the message, so it does not know its files; delete the files by their ids, and remove the message without media")
 }

@@ -136,7 +136,7 @@ func refuseExtensions(h http.Header) *nodepb.Fault {
 	case h.Get("Upload-Concat") != "": // each part would become a file of its own
 		return rest.Invalid("Upload-Concat", "is not supported; turn off parallel uploads")
 	case h.Get("Upload-Defer-Length") != "" && h.Get("Upload-Length") == "":
-		return rest.Invalid("Upload-Length", "must be given at once; Upload-Defer-Length is not supported")
+		return rest.Invalid("Upload-Length", "is required when the upload is created; Upload-Defer-Length is not supported")
 	}
 	return nil
 }

@@ -48,7 +48,7 @@ func (c *Call) Authenticate(weight int) *nodepb.Fault {
 		return f
 	}
 	if _, isKey := ident.APIKeyID(token); isKey {
-		return fault.New(fault.Unauthenticated, "", "Authorization: this call needs a device's token; an API key opens only the calls under %s", ServerPath)
+		return fault.New(fault.Unauthenticated, "", "Authorization: this call needs a device's token; an API key is valid only for the calls under %s", ServerPath)
 	}
 	claims, err := c.server.cfg.Tokens.Verify(token)
 	if err != nil {

@@ -31,7 +31,7 @@ func (d Data) read(value json.RawMessage, path string) *nodepb.Fault {
 	case strictjson.Depth(compact.Bytes()) > limits.DataDepth:
 		return Invalid(path, fmt.Sprintf("is nested deeper than %d", limits.DataDepth))
 	case protojson.Unmarshal(compact.Bytes(), new(structpb.Struct)) != nil: // a strict client could read no response that holds it
-		return Invalid(path, "has a name twice, half of a surrogate pair, or a number beyond 1e308")
+		return Invalid(path, "has a duplicate key, half of a surrogate pair, or a number beyond 1e308")
 	}
 	text := jsonEscapes.ReplaceAllStringFunc(compact.String(), unescape)
 	if len(text) > limits.Data {

@@ -16,11 +16,11 @@ type Metrics struct {
 func NewMetrics(reg prometheus.Registerer) *Metrics {
 	return &Metrics{
 		Requests: promauto.With(reg).NewCounterVec(prometheus.CounterOpts{
-			Name: "rookery_api_requests_total", Help: "REST requests, by route and error code (ok where none)."}, []string{"route", "code"}),
+			Name: "rookery_api_requests_total", Help: "REST requests, by route and error code (ok for success)."}, []string{"route", "code"}),
 		seconds: promauto.With(reg).NewHistogramVec(prometheus.HistogramOpts{
-			Name: "rookery_api_request_seconds", Help: "Time to answer REST requests, by route.",
+			Name: "rookery_api_request_seconds", Help: "Latency of REST requests, by route.",
 			Buckets: prometheus.ExponentialBuckets(0.0005, 2.5, 11)}, []string{"route"}),
 		active: promauto.With(reg).NewGauge(prometheus.GaugeOpts{
-			Name: "rookery_api_requests_active", Help: "REST requests in progress, without long polls and event streams."}),
+			Name: "rookery_api_requests_active", Help: "REST requests in progress, excluding long polls and event streams."}),
 	}
 }

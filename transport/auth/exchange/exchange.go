@@ -140,7 +140,7 @@ func (c *Client) readDiscovery(body []byte) (endpoint, error) {
 	case json.Unmarshal(body, &document) != nil:
 		return endpoint{}, errors.New("it is not a discovery document")
 	case strings.TrimRight(document.Issuer, "/") != strings.TrimRight(c.cfg.Issuer, "/"):
-		return endpoint{}, fmt.Errorf("its issuer is %.200q; the setting issuer must be the same", document.Issuer)
+		return endpoint{}, fmt.Errorf("its issuer is %.200q; the issuer setting must match it", document.Issuer)
 	}
 
 	u, err := callout.Parse(document.Endpoint)

@@ -18,7 +18,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		keys: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "rookery_issuer_keys", Help: "Usable keys in the issuer's key set."}),
 		read: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "rookery_issuer_keys_read_timestamp_seconds", Help: "When the issuer's key set was last loaded; 0 if never."}),
+			Name: "rookery_issuer_keys_read_timestamp_seconds", Help: "Time when the issuer's key set was last loaded; 0 if it has never been loaded."}),
 		unknown: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "rookery_issuer_keys_unknown_total", Help: "Lookups of key ids that are not in the issuer's key set."}),
 	}

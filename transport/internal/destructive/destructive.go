@@ -66,7 +66,7 @@ func (in Inputs) CheckUnread(body []byte) *nodepb.Fault {
 	name := firstField(body)
 	switch {
 	case name == "":
-		return fault.New(fault.InvalidArgument, "", "body: this call takes none")
+		return fault.New(fault.InvalidArgument, "", "body: must be empty for this call")
 	case in.hasParameter(name):
 		return fault.New(fault.InvalidArgument, fault.ReasonUnknownField, "%s: belongs in the query, as ?%s=; this call takes no body", name, name)
 	}

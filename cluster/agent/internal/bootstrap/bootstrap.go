@@ -47,11 +47,11 @@ func Decide(self Node, others []Node) Decision {
 	}
 	for _, o := range others {
 		if o.Expect != self.Expect {
-			return wait("bootstrap-expect is %d here and %d on %s; give all nodes the same", self.Expect, o.Expect, o.Name)
+			return wait("bootstrap-expect is %d here and %d on %s; set the same value on all nodes", self.Expect, o.Expect, o.Name)
 		}
 	}
 	if len(others)+1 < self.Expect {
-		return wait("found %d of the %d data nodes that bootstrap-expect asks for", len(others)+1, self.Expect)
+		return wait("found %d of the %d data nodes that bootstrap-expect requires", len(others)+1, self.Expect)
 	}
 	if self.bound(others) {
 		return wait("this node has voted for %s to create the cluster", self.Ballot.For.Name)
@@ -66,7 +66,7 @@ func Decide(self Node, others []Node) Decision {
 	case best.ID != self.ID && best.candidate():
 		return Decision{Ballot: Ballot{next, best.Ballot.For}, Wait: "voting for " + best.Name}
 	case best.ID != self.ID:
-		return wait("%s is to start the election", best.Name)
+		return wait("waiting for %s to start the election", best.Name)
 	case !self.candidate():
 		return Decision{Ballot: Ballot{next, Candidacy{self.ID, self.Name, next}}, Wait: "asking for votes to create the cluster"}
 	}
