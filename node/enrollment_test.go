@@ -33,7 +33,7 @@ func TestMemberRefusesAnotherClustersToken(t *testing.T) {
 
 	cfg := gateway.cfg.Node
 	cfg.Place.JoinToken = tokens[1]
-	if _, err := Start(cfg); err == nil || !strings.Contains(err.Error(), "leave the token out") {
+	if _, err := Start(cfg); err == nil || !strings.Contains(err.Error(), "remove the token") {
 		t.Fatalf("with another cluster's token: %v", err)
 	}
 	cfg.Place.JoinToken = ""

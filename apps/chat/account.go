@@ -72,7 +72,7 @@ func openState(dir string, getenv func(string) string) (state, error) {
 		dir = filepath.Join(base, "rookery", "chat")
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return state{}, fmt.Errorf("make the state directory: %w", err)
+		return state{}, fmt.Errorf("create the state directory: %w", err)
 	}
 	return state{dir}, nil
 }
@@ -159,7 +159,7 @@ func serverURL(given string) (string, error) {
 	}
 	u.Path = strings.TrimRight(u.Path, "/")
 	if u.Host == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
-		return "", fmt.Errorf("the server's address %q: want a host and an optional port, as in https://chat.example.org", given)
+		return "", fmt.Errorf("the server's address %q: expected a host and an optional port, as in https://chat.example.org", given)
 	}
 	return u.String(), nil
 }

@@ -28,9 +28,9 @@ func TestServerURL(t *testing.T) {
 		"wss://chat.example.org/x": "https://chat.example.org/x",
 		"ws://localhost:1":         "http://localhost:1",
 		"ftp://x":                  "neither http nor https",
-		"https://":                 "want a host",
-		"https://me:pw@x":          "want a host",
-		"https://x/?a=b":           "want a host",
+		"https://":                 "expected a host",
+		"https://me:pw@x":          "expected a host",
+		"https://x/?a=b":           "expected a host",
 	}
 	for in, want := range cases {
 		got, err := serverURL(in)

@@ -85,7 +85,7 @@ func Run(ctx context.Context, args []string, in io.Reader, out, stderr io.Writer
 			err = errors.Join(err, os.RemoveAll(a.dir))
 		}
 		if k.logout.unconfirmed.Load() {
-			fmt.Fprintln(stderr, "The server has not confirmed that all your groups know of the logout. It tells them as soon as it can.")
+			fmt.Fprintln(stderr, "The server has not confirmed that all your groups know of the logout. It will notify them as soon as possible.")
 		}
 		if k.logout.unlinked.Load() {
 			fmt.Fprintln(stderr, "This device was unlinked, so its history is erased. Start rookery chat again to log in.")
@@ -105,7 +105,7 @@ func Run(ctx context.Context, args []string, in io.Reader, out, stderr io.Writer
 	}
 	err = f.run(ctx)
 	if n := k.model.Unsent(); n > 0 && !k.logout.done.Load() {
-		fmt.Fprintf(stderr, "Not sent yet: %d. It is kept, and goes out when rookery chat runs again.\n", n)
+		fmt.Fprintf(stderr, "Not sent yet: %d. Unsent messages are kept, and will be sent when rookery chat runs again.\n", n)
 	}
 	return err
 }
@@ -115,23 +115,23 @@ func parse(args []string, getenv func(string) string, stderr io.Writer) (options
 	fs := flag.NewFlagSet("rookery chat", flag.ContinueOnError)
 	fs.SetOutput(stderr)
 	fs.Usage = func() {
-		fmt.Fprint(stderr, "Usage: rookery chat [flags]\n\nA chat in the terminal: full screen, or line mode in a pipe. docs/users/chat.md explains it.\n\n")
+		fmt.Fprint(stderr, "Usage: rookery chat [flags]\n\nA chat client for the terminal. It runs full screen, or in line mode if it is used in a pipe.\nSee docs/users/chat.md.\n\n")
 		fs.PrintDefaults()
-		fmt.Fprint(stderr, "\nROOKERY_PASSWORD gives the password, ROOKERY_INVITE an invitation's link or code.\n")
+		fmt.Fprint(stderr, "\nYou can pass the password in ROOKERY_PASSWORD, and an invitation link or code in ROOKERY_INVITE.\n")
 	}
-	fs.StringVar(&o.server, "server", "", "address of the server (default: the last one, or "+defaultServer+")")
-	fs.StringVar(&o.user, "user", "", "name of the account (default: the last one)")
+	fs.StringVar(&o.server, "server", "", "address of the server (default: the server last used, or "+defaultServer+")")
+	fs.StringVar(&o.user, "user", "", "name of the account (default: the account last used)")
 	fs.BoolVar(&o.register, "register", false, "create the account if it does not exist")
-	fs.BoolVar(&o.changePassword, "change-password", false, "choose a new password, log out all other devices, which erases their chats, and exit")
-	fs.StringVar(&o.state, "state", "", "directory for logins and scrollback (default: $XDG_STATE_HOME/rookery/chat)")
+	fs.BoolVar(&o.changePassword, "change-password", false, "change the password and exit; all other devices are logged out and erase their chats")
+	fs.StringVar(&o.state, "state", "", "directory that stores logins and chat history (default: $XDG_STATE_HOME/rookery/chat)")
 	fs.StringVar(&o.passwordFile, "password-file", "", "file whose first line is the password")
-	fs.StringVar(&o.tokenFile, "token-file", "", "file whose first line is the token of a device that is linked already")
-	fs.StringVar(&o.issuerTokenFile, "issuer-token-file", "", "file whose first line is a token of the server's identity provider, in place of the password")
-	fs.BoolVar(&o.allowPlaintext, "allow-plaintext", false, "let a device without keys write into encrypted chats; the server can read those messages")
-	fs.BoolVar(&o.noEncryption, "no-encryption", false, "make no keys for end-to-end encryption; a device that has keys keeps encrypting")
-	fs.BoolVar(&o.line, "line", false, "use line mode, as in a pipe")
-	fs.BoolVar(&o.stay, "stay", false, "line mode: keep running after the input ends")
-	fs.DurationVar(&o.wait, "wait", 30*time.Second, "line mode: how long to wait for unsent messages after the input ends")
+	fs.StringVar(&o.tokenFile, "token-file", "", "file whose first line is the token of an already linked device")
+	fs.StringVar(&o.issuerTokenFile, "issuer-token-file", "", "file whose first line is a token from the server's identity provider, used instead of a password")
+	fs.BoolVar(&o.allowPlaintext, "allow-plaintext", false, "let a device without encryption keys send unencrypted messages in encrypted chats; the server can read those messages")
+	fs.BoolVar(&o.noEncryption, "no-encryption", false, "do not generate end-to-end encryption keys; a device that already has keys continues to encrypt")
+	fs.BoolVar(&o.line, "line", false, "use line mode (plain line-by-line input and output) instead of the full screen")
+	fs.BoolVar(&o.stay, "stay", false, "in line mode, keep running after the input ends")
+	fs.DurationVar(&o.wait, "wait", 30*time.Second, "in line mode, how long to wait for pending messages to be sent after the input ends")
 	if err := fs.Parse(args); err != nil {
 		if errors.Is(err, flag.ErrHelp) {
 			return o, err
@@ -142,7 +142,7 @@ func parse(args []string, getenv func(string) string, stderr io.Writer) (options
 		return o, fmt.Errorf("unexpected argument %q: %w", fs.Arg(0), ErrUsage)
 	}
 	if o.issuerTokenFile != "" && (o.tokenFile != "" || o.register || o.changePassword) {
-		return o, fmt.Errorf("--issuer-token-file excludes --token-file, --register and --change-password: %w", ErrUsage)
+		return o, fmt.Errorf("--issuer-token-file cannot be combined with --token-file, --register or --change-password: %w", ErrUsage)
 	}
 	var err error
 	if o.state, err = plaintext.Path(o.state); err != nil {

@@ -427,7 +427,7 @@ func (d *controller) learn(user string) {
 	d.background(func(ctx context.Context) (string, error) {
 		p, err := d.sdk.Profile(ctx, user)
 		if errors.Is(err, client.ErrNotFound) {
-			return "nobody here is called " + user + ", or they hide from you", nil
+			return "nobody here is called " + user + ", or their profile is hidden from you", nil
 		}
 		if err == nil {
 			d.deliver(ctx, update{event: talk.Named{User: user, Name: plain.Name(p.Name)}})

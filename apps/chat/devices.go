@@ -22,13 +22,13 @@ func (d *loginFlow) openReplacing(ctx context.Context, a account, cfg client.Con
 	var server *client.Error
 	switch {
 	case !cfg.ReplaceOldest && errors.As(err, &server) && server.Reason == client.ReasonTooManyDevices:
-		if err := d.confirm(ctx, fmt.Sprintf("%s has %d devices. This login logs out the one that was away longest, whose keys and history may have no other copy.", a.User, limits.Devices)); err != nil {
+		if err := d.confirm(ctx, fmt.Sprintf("%s has %d devices. This login logs out the device that has been offline longest. That device may have the only copy of its keys and history.", a.User, limits.Devices)); err != nil {
 			return nil, err
 		}
 		cfg.ReplaceOldest = true
 		return d.openReplacing(ctx, a, cfg)
 	case cfg.ReplaceOldest && err == nil:
-		d.say("%s had %d devices, which is the limit. The one that was away longest is now logged out.", a.User, limits.Devices)
+		d.say("%s had %d devices, which is the limit. The device that had been offline longest is now logged out.", a.User, limits.Devices)
 	}
 	return sdk, err
 }
@@ -90,5 +90,5 @@ func (d *loginFlow) changePassword(ctx context.Context, a account, sdk *client.C
 
 // skippedNotice tells the user of entries that the server dropped for this device.
 func skippedNotice(n uint64) string {
-	return fmt.Sprintf("messages and events skipped here: %d. The mailbox filled up while this device was away; another of your devices received them", n)
+	return fmt.Sprintf("messages and events skipped here: %d. The mailbox filled up while this device was offline; another of your devices received them", n)
 }

@@ -67,8 +67,8 @@ var refusals = map[string]string{
 	client.ReasonCreateGroups: "this server does not let users create groups or channels",
 	client.ReasonEditProfile:  "this server does not let users change their profiles",
 	client.ReasonLookUp:       "this server does not let users look people up",
-	client.ReasonEncrypt:      "this server no longer allows encryption; /plaintext goes on here without it",
-	client.ReasonPrivacy:      "that user does not let you add them; /invite makes an invitation",
+	client.ReasonEncrypt:      "this server no longer allows encryption; type /plaintext to continue unencrypted",
+	client.ReasonPrivacy:      "that user does not let you add them; /invite creates an invitation",
 	client.ReasonStrangers:    "you have written to too many new people today; try again tomorrow",
 	client.ReasonReports:      "you have made too many reports today; try again tomorrow",
 }
@@ -150,7 +150,7 @@ func advice(err error) string {
 	case errors.Is(err, client.ErrUnauthenticated):
 		return "start rookery chat again, with the password or a new token"
 	case errors.Is(err, client.ErrDisplaced):
-		return "close the other one, then start this again"
+		return "close the other client, then start rookery chat again"
 	case errors.Is(err, client.ErrProtocol):
 		return "upgrade rookery chat or the server"
 	case errors.Is(err, client.ErrStore):

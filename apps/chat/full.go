@@ -411,7 +411,7 @@ func (f *fullScreen) runCommand(c talk.Command) bool {
 		f.open(c.To)
 		return true
 	case "history", "more":
-		f.notify("PgUp shows what was before", screen.Calm)
+		f.notify("PgUp shows earlier messages", screen.Calm)
 		return true
 	case "list":
 		f.notify("numbers show while you type /reply, /react, /edit, /delete, /save or /resend", screen.Calm)

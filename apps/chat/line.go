@@ -33,7 +33,7 @@ type lineMode struct {
 }
 
 // errUnsent is returned if the input ended and messages are still unsent.
-var errUnsent = errors.New("not everything was sent; it is kept, and goes out when rookery chat runs again")
+var errUnsent = errors.New("not everything was sent; unsent messages are kept, and will be sent when rookery chat runs again")
 
 // run serves until ctx ends, or the input has ended and its messages are sent.
 func (l *lineMode) run(ctx context.Context) error {
@@ -358,7 +358,7 @@ func (l *lineMode) history(peer, verb string, now time.Time) {
 		if lines = lines[max(0, len(lines)-most):]; len(lines) > 0 {
 			l.oldest[peer] = lines[0]
 		} else if l.sdk.Status().History && !c.Past.Complete() {
-			l.tell("the server's history is out of reach; try again later")
+			l.tell("the server's history is unavailable; try again later")
 		} else if verb == "more" {
 			l.tell("nothing earlier")
 		} else if len(c.Pending) == 0 {

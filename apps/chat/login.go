@@ -29,7 +29,7 @@ const requestTimeout = 20 * time.Second
 // errNoPassword is returned when there is no terminal to prompt on.
 var errNoPassword = errors.New("a password is needed: set ROOKERY_PASSWORD or give --password-file")
 
-var errNoIssuerToken = errors.New("this server uses an identity provider in place of passwords: give a token of it with --issuer-token-file")
+var errNoIssuerToken = errors.New("this server uses an identity provider in place of passwords: pass a token from the provider with --issuer-token-file")
 
 // enter opens the account's client, and registers or logs in if needed. If the last
 // account is open in another terminal, it offers to use another.
@@ -46,7 +46,7 @@ func (d *loginFlow) enter(ctx context.Context) (account, *client.Client, error) 
 		if !errors.Is(opening, client.ErrStoreLocked) || d.given.user != "" || !d.console.interactive() {
 			return a, nil, opening
 		}
-		d.say("%s is open in another terminal already. Here you can be somebody else.\n", a.User)
+		d.say("%s is open in another terminal already. You can log in as another user here.\n", a.User)
 		d.password = d.given.password
 		a, err = d.welcome(ctx, a.Server)
 	}
@@ -55,7 +55,7 @@ func (d *loginFlow) enter(ctx context.Context) (account, *client.Client, error) 
 // openKnown opens the client and makes the account a known one.
 func (d *loginFlow) openKnown(ctx context.Context, a account) (*client.Client, error) {
 	if err := os.MkdirAll(a.dir, 0o700); err != nil {
-		return nil, fmt.Errorf("make the account's directory: %w", err)
+		return nil, fmt.Errorf("create the account's directory: %w", err)
 	}
 	sdk, err := d.open(ctx, a)
 	if err != nil {
@@ -176,7 +176,7 @@ func (d *loginFlow) introduce(ctx context.Context, a account, likelyNew bool) er
 	err = d.register(ctx, a, shown)
 	var server *client.Error
 	for errors.As(err, &server) && server.Reason == client.ReasonInviteRequired {
-		d.say("%s", map[bool]string{true: "This server takes new people by invitation.", false: "That invitation does not work."}[d.invite == ""])
+		d.say("%s", map[bool]string{true: "Registration on this server is by invitation.", false: "That invitation does not work."}[d.invite == ""])
 		if d.invite, err = d.console.ask(ctx, "Invitation link or code", ""); err != nil {
 			return err
 		}
@@ -224,7 +224,7 @@ func (d *loginFlow) register(ctx context.Context, a account, shown string) error
 	case err == nil:
 		return nil
 	case errors.As(err, &server) && server.Reason == client.ReasonRegistrationClosed:
-		return errors.New("this server takes no new accounts: ask its operator, or log in to an existing one with --user NAME")
+		return errors.New("this server does not accept new accounts: ask its operator, or log in to an existing one with --user NAME")
 	case errors.As(err, &server) && server.Reason == client.ReasonOutsideIssuer:
 		return errNoIssuerToken
 	case errors.Is(err, client.ErrAlreadyExists):

@@ -60,7 +60,7 @@ func (o *logout) run(ctx context.Context, sdk *client.Client, confirmed bool, un
 		losses = "Warning: this device has the only complete copy of your history and keys. To keep them, see /recovery first. "
 	}
 	if unsent != "" {
-		losses += "Warning: you would lose " + unsent + ", which nothing brings back."
+		losses += "Warning: you would lose " + unsent + ", which cannot be recovered."
 	}
 	if warned := o.warned.Swap(losses); !confirmed || losses != "" && warned != losses {
 		r := groupResult{rows: []string{
@@ -89,7 +89,7 @@ func (o *logout) run(ctx context.Context, sdk *client.Client, confirmed bool, un
 func otherCopy(ctx context.Context, sdk *client.Client) (string, error) {
 	if sdk.FlushVault(ctx) == nil {
 		if s, err := sdk.VaultStatus(ctx); err == nil && s.Active && s.Pending == 0 && !s.Offline && s.Problem == "" {
-			return "The vault is up to date. You need your recovery key to get them back.", nil
+			return "The vault is up to date. You need your recovery key to restore your keys and history.", nil
 		}
 	}
 	devices, err := sdk.Devices(ctx)

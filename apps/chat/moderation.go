@@ -115,7 +115,7 @@ func (m moderation) whoMayAdd(who string) error {
 func (m moderation) allowPlaintext() error {
 	peer := m.d.model.Open
 	if m.d.uploadingTo(peer) { // its message is made afterwards, so the SDK would take it for a new one
-		return errors.New("/plaintext would uncover the file that you are sending here; wait until it is refused, or /cancel it")
+		return errors.New("/plaintext would expose the file that you are sending here; wait until it is refused, or /cancel it")
 	}
 	if peer == "" || !m.d.sdk.Status().Cannot.Encrypt {
 		return errors.New("/plaintext needs an open conversation, on a server that forbids encryption")
@@ -147,7 +147,7 @@ func (m moderation) inGroup(ctx context.Context, group string, c talk.Command, n
 		return confirmed(sdk.RevokeInvite(ctx, group, strings.TrimPrefix(c.Text, group+"/")), "that invitation no longer works")
 	default:
 		invites, err := sdk.Invites(ctx, group)
-		rows := []string{count(len(invites), "invitation") + "; /revoke ID ends one"}
+		rows := []string{count(len(invites), "invitation") + "; /revoke ID revokes one"}
 		for _, i := range invites {
 			rows = append(rows, fmt.Sprintf("%s by %s, until %s", i.ID, cmp.Or(i.By, "the server"), i.ExpiresAt.In(now.Location()).Format("2 Jan 15:04")))
 		}

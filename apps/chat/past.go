@@ -161,7 +161,7 @@ func (d *controller) search(words string) error {
 			}
 			note := "; encrypted messages are not searched"
 			if d.past.search = query; query.Before != "" {
-				note = "; /search goes on with older ones"
+				note = "; type /search again for older messages"
 			}
 			r.rows = append(r.rows, "found "+count(len(found), "message")+note)
 		}}
@@ -177,7 +177,7 @@ func (d *controller) clear(peer string, confirmed bool) error {
 	}
 	title := string(d.model.Title(peer))
 	if !confirmed {
-		d.tell("to delete this history for good, here and on the server, type /clear " + title)
+		d.tell("to delete this history permanently, here and on the server, type /clear " + title)
 		return nil
 	}
 	cleared := talk.Cleared{Conversation: peer} // what arrives meanwhile stays

@@ -56,7 +56,7 @@ func (r recoveryCall) manage(ctx context.Context, action string) groupResult {
 func vaultWarning(s client.VaultStatus, action string) string {
 	switch {
 	case action == "delete":
-		return "This deletes the vault for good. If you then lose your devices, your account key and history are gone."
+		return "This deletes the vault permanently. If you then lose your devices, your account key and history are gone."
 	case s.Active:
 		return "You have a recovery key already. A new one replaces it, and the old one stops working."
 	default:
@@ -67,7 +67,7 @@ func vaultWarning(s client.VaultStatus, action string) string {
 func describeVault(s client.VaultStatus, now time.Time) (rows []string) {
 	switch {
 	case !s.Exists:
-		rows = []string{"you have no recovery key; /recovery new makes one"}
+		rows = []string{"you have no recovery key; /recovery new creates one"}
 	case !s.Active:
 		rows = []string{"you have a vault, but this device cannot open it; type /recover KEY"}
 	default:
@@ -167,6 +167,6 @@ func vaultNotice(change client.VaultChange) string {
 	case client.VaultKeyReplaced:
 		return "another device has replaced your recovery key" + unexpected
 	default:
-		return "another device has made a recovery key" + unexpected
+		return "another device has created a recovery key" + unexpected
 	}
 }

@@ -53,7 +53,7 @@ func (d *controller) resend(l *talk.Line, asNew bool, now time.Time) ([]talk.Eff
 			d.deliver(ctx, update{notice: fmt.Sprintf("message #%d is on its way to %s again", number, screen.Users(sent))})
 		}
 		if len(gone) > 0 && r.err == nil {
-			r.err = fmt.Errorf("cannot repeat it for %s; %s", screen.Users(gone), offer)
+			r.err = fmt.Errorf("cannot resend it to %s; %s", screen.Users(gone), offer)
 		}
 		return r
 	})

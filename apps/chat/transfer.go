@@ -148,7 +148,7 @@ func explainTransfer(err error, upload bool) string {
 	var server *client.Error
 	switch {
 	case errors.Is(err, client.ErrNotFound) && upload:
-		return "this server does not take files"
+		return "this server does not accept files"
 	case errors.Is(err, client.ErrNotFound):
 		return "the file has expired, or was deleted"
 	case errors.Is(err, fs.ErrExist):

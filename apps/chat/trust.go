@@ -119,7 +119,7 @@ func (d *controller) approvalAdvice(ctx context.Context, s client.EncryptionStat
 	case vault.Exists:
 		return "not approved: /recover KEY here, or elsewhere /approve " + s.Code
 	case !s.Approved && s.Code == "":
-		return "not approved yet: start your first device, which makes the account key"
+		return "not approved yet: start your first device, which creates the account key"
 	case !s.Approved:
 		return "to approve this device, type on another: /approve " + s.Code
 	case len(s.Waiting) > 0:
@@ -254,7 +254,7 @@ func (d *controller) listDevices(ctx context.Context) ([]string, error) {
 		return append(rows, "no device waits for approval"), nil
 	}
 	for _, w := range s.Waiting {
-		rows = append(rows, fmt.Sprintf("device %d waits, and should show %s", w.Device, w.Code))
+		rows = append(rows, fmt.Sprintf("device %d waits for approval, and should show %s", w.Device, w.Code))
 	}
 	return append(rows, "/approve CODE lets it read everything. Take the code from the new device's own screen.",
 		"If the device is not yours, run rookery chat --change-password."), nil

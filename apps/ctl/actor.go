@@ -45,7 +45,7 @@ func (c *call) actorTop(ctx context.Context) error {
 		return c.printEscaped(top)
 	}
 
-	fmt.Fprintf(c.out, "The work of actors in %g s, by loop time.\n", top.Seconds)
+	fmt.Fprintf(c.out, "Actor activity over %g s, sorted by event loop time.\n", top.Seconds)
 	c.printLoads("", top.Nodes, func(observe.Load) string { return "" })
 	c.printLoads("SHARD\t", top.Shards, func(l observe.Load) string { return fmt.Sprintf("%d\t", l.Shard) })
 	c.printLoads("ACTOR\tKIND\tSHARD\t", top.Actors, func(l observe.Load) string {

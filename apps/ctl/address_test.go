@@ -11,7 +11,7 @@ func TestAdminAddress(t *testing.T) {
 		{`"127.0.0.1:9091"`, "status", "127.0.0.1:9091"},
 		{"/run/a.sock", "status --admin http://[::1]:9092/", "[::1]:9092"},
 		{"unix:/run/a.sock", "status", "/run/a.sock"},
-		{"9090", "status", `the admin address "9090" is neither host:port nor a path with a /`},
+		{"9090", "status", `the admin address "9090" is neither host:port nor a socket path containing a /`},
 	} {
 		t.Setenv("ROOKERY_ADMIN", c.variable)
 		var parsed call

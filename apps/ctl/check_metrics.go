@@ -106,7 +106,7 @@ func lookAtNode(ctx context.Context, address string) error {
 	case !has("rookery_cluster_groups_under_replicated 0\n"): // also absent while the node's loop is stalled
 		return fmt.Errorf("the node at %s leads Raft groups that lack a replica; start the node that is down", address)
 	case !has("rookery_cluster_node_problems 0\n"):
-		return fmt.Errorf("the node at %s has a problem, which `rookery ctl status` names", address)
+		return fmt.Errorf("the node at %s has a problem; run `rookery ctl status` for details", address)
 	}
 	return nil
 }

@@ -32,7 +32,7 @@ func (c *call) readAccess() (err error) {
 	if strings.ContainsRune(c.admin, '/') {
 		c.admin, err = plaintext.Path(c.admin)
 	} else if _, _, err = net.SplitHostPort(c.admin); err != nil {
-		err = fmt.Errorf("the admin address %q is neither host:port nor a path with a /", c.admin)
+		err = fmt.Errorf("the admin address %q is neither host:port nor a socket path containing a /", c.admin)
 	}
 	return err
 }
@@ -73,7 +73,7 @@ func (c *call) newRequest(ctx context.Context, method, path string, body io.Read
 // noResponse explains why a request got no response.
 func (c *call) noResponse(err error) error {
 	if untrusted, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return fmt.Errorf("%w to %s: %w; name its CA with --admin-ca, or its certificate with --admin-tls-cert", errTLS, c.admin, untrusted)
+		return fmt.Errorf("%w to %s: %w; pass its CA with --admin-ca, or its certificate with --admin-tls-cert", errTLS, c.admin, untrusted)
 	}
 	switch {
 	case errors.Is(err, context.Canceled):
@@ -81,7 +81,7 @@ func (c *call) noResponse(err error) error {
 	case errors.Is(err, adminkey.ErrOtherCertificate):
 		return fmt.Errorf("%w to %s: %w", errTLS, c.admin, adminkey.ErrOtherCertificate)
 	case errors.Is(err, http.ErrSchemeMismatch), errors.As(err, new(tls.RecordHeaderError)):
-		return fmt.Errorf("%w to %s: it has no TLS; write http://%[2]s", errTLS, c.admin)
+		return fmt.Errorf("%w to %s: the address does not use TLS; use http://%[2]s", errTLS, c.admin)
 	}
 	return fmt.Errorf("no node responds at %s (set the address with --admin): %w", c.admin, err)
 }
@@ -94,7 +94,7 @@ func (c *call) refusal(a *http.Response) error {
 		problem.Error = strings.TrimSpace(string(body))
 	}
 	if a.StatusCode == http.StatusBadRequest && strings.Contains(problem.Error, "HTTP request to an HTTPS server") {
-		problem.Error = "the admin address wants TLS; write https://" + c.admin
+		problem.Error = "the admin address requires TLS; use https://" + c.admin
 	}
 	return &responseError{c.admin, a.StatusCode, problem.Error}
 }

@@ -8,7 +8,7 @@ import (
 
 // acceptClock runs `rookery ctl clock accept`.
 func (c *call) acceptClock(ctx context.Context) error {
-	const cost = "permanently deletes the messages and unlinks the devices that are overdue by the node's clock"
+	const cost = "permanently deletes the messages and unlinks the devices that have expired according to the node's clock"
 	if err := c.confirm(ctx, cost, "Is that clock right?"); err != nil {
 		return err
 	}
@@ -19,6 +19,6 @@ func (c *call) acceptClock(ctx context.Context) error {
 	if c.json {
 		return c.print(map[string]string{"done": "accept"})
 	}
-	fmt.Fprintln(c.out, "The node's clock is accepted. Data expires by it, unless `rookery ctl status` says that other nodes disagree.")
+	fmt.Fprintln(c.out, "The node's clock is accepted. Data now expires according to this clock, unless `rookery ctl status` says that other nodes disagree.")
 	return nil
 }

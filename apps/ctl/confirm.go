@@ -87,7 +87,7 @@ func removalCost(s status.Cluster, m status.Member, force bool) (cost string) {
 		cost = "Two data nodes would be left, with two replicas instead of three: if either fails, the cluster stops. Add a node first to avoid that.\n"
 	}
 	if force && slices.Contains(m.Roles, control.RoleData) {
-		cost += "--force does not wait for its replicas to move: data that only this node holds is lost.\n"
+		cost += "--force does not wait for its replicas to move: data that is stored only on this node is lost.\n"
 	}
 	return cost
 }

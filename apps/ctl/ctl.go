@@ -29,96 +29,98 @@ import (
 var ErrUsage = errors.New("invalid arguments")
 
 // Usage is the help text.
-const Usage = `Manages a cluster through the admin address of one of its nodes.
+const Usage = `Manage a cluster through the admin address of one of its nodes.
 
 Usage:
   rookery ctl [--admin ADDR] COMMAND
 
 Commands:
-  status [--json]            show members, replicas, and what losing a node would lose
-       [--check]             exit with 0 only if the cluster is OK
-       [--wait 5m]           wait this long for that; it implies --check
-       [--metrics HOST:PORT] with --check: ask the metrics address of every node of that name
-       [--allow-absent]      with --metrics: also pass if the name has no address, as before an installation
-  join-token [--json]        print a token for rookery serve --join-token on a new node
-       [--ttl 1h]            how long nodes can join with it, 7d at most
-       [--role ROLE]         only for nodes with this role: gateway or data
-  join-token revoke TOKEN    end a join token early
+  status [--json]            show the members, their replicas, and the impact of losing each node
+       [--check]             exit with status 0 only if the cluster is OK
+       [--wait 5m]           wait up to this long for the cluster to become OK; implies --check
+       [--metrics HOST:PORT] with --check: query the metrics address of every node that HOST resolves to
+       [--allow-absent]      with --metrics: also succeed if HOST does not resolve, such as before the first installation
+  join-token [--json]        print a token that a new node passes to rookery serve --join-token
+       [--ttl 1h]            how long the token is valid, at most 7d
+       [--role ROLE]         restrict the token to nodes with this role: gateway or data
+  join-token revoke TOKEN    revoke a join token before it expires
   node list [--json]         list the nodes
-  node remove ID|NUMBER      move a node's replicas away, then remove it permanently
-       [--wait 10m]          how long to wait for that
-       [--force]             remove it at once; data that only it holds is lost
-       [--yes]               do not ask, and remove it even if that endangers a majority
-       [--cancel]            end a removal that has not finished
-  drain [--json]             redirect this node's clients, hand over its leadership, and show the progress
-       [--when-safe]         first wait, up to --wait, until every majority can do without it
-  undrain                    end a drain, and let the node serve again
-  clock accept               confirm this node's clock, and delete what is overdue by it
-       [--yes]               do not ask; a script needs it
-  upgrade status [--json]    show the cluster's feature level and what each node supports
+  node remove ID|NUMBER      move a node's replicas to other nodes, then remove the node permanently
+       [--wait 10m]          how long to wait for the removal to finish
+       [--force]             remove the node immediately; data that is stored only on that node is lost
+       [--yes]               skip the confirmation, and remove the node even if that puts a majority (quorum) at risk
+       [--cancel]            cancel a removal that is in progress
+  drain [--json]             move this node's clients and Raft leadership to other nodes, and show the progress
+       [--when-safe]         first wait until every Raft group has a majority without this node; --wait sets the timeout
+  undrain                    cancel a drain, so that the node serves clients again
+  clock accept               confirm that this node's clock is correct, and delete the data that has expired according to it
+       [--yes]               skip the confirmation (required in scripts)
+  upgrade status [--json]    show the cluster's feature level and the levels that each node supports
   upgrade finalize [--json]  raise the feature level; nodes cannot be rolled back afterwards
-  backup --to DIR|s3://...   back up the cluster with its media; without --to, list the S3 flags
+  backup --to DIR|s3://...   back up the cluster, including media files; omit --to to list the S3 flags
        [--key-file F]        encrypt the backup with the key in this file
-  setting list [--json]      show this node's settings and their sources, the changed ones first
-  setting set NAME VALUE     change a setting on every node, while they run
-       [--yes]               do not ask before it lowers a limit that deletes; a script needs it
-  setting unset NAME         end that value; each node uses its own or its inherited one again
-       [--yes]               also end the inherited values, even if that lowers a limit that deletes
+  setting list [--json]      show this node's settings and their sources, with changed settings first
+  setting set NAME VALUE     change a setting on every node, without a restart
+       [--yes]               skip the confirmation for lowering a retention limit, which deletes data (required in scripts)
+  setting unset NAME         remove the cluster-wide value; each node returns to its own value or the value that it inherited
+       [--yes]               also remove the inherited values, even if that lowers a retention limit and deletes data
   user list [--json]         list the accounts
-  user show ID [--json]      show an account, its devices and its recent closes, but no messages
-  user password ID           set a new password, read from the terminal or standard input
-       [--password-file F]   read it from a file instead
-  user unlink ID DEVICE      unlink a device, which then erases its chats
-       [--yes]               do not ask; a script needs it
-  user ban|unban ID          end a user's sessions and refuse its logins, or allow them again
-       [--until 7d|TIME]     end the ban by itself, after a duration or at a time with a zone
-  user purge ID [--json]     ban a user, and remove its messages, reactions, status posts and files from the server
-       [--wait 10m]          how long to follow that; with 0, only start it
-       [--yes]               do not ask; a script needs it
-  user delete ID             delete an account and its waiting messages permanently
-       [--media]             also delete all its uploads
-       [--yes]               do not ask; a script needs it
+  user show ID [--json]      show an account, its devices and its recently closed connections, but no messages
+  user password ID           set a new password, which is read from the terminal or standard input
+       [--password-file F]   read the password from this file instead
+  user unlink ID DEVICE      unlink a device; the device then erases its chats
+       [--yes]               skip the confirmation (required in scripts)
+  user ban|unban ID          ban a user, which closes the user's sessions and refuses new logins, or lift the ban
+       [--until 7d|TIME]     lift the ban automatically after a duration, or at a given time (include the time zone)
+  user purge ID [--json]     ban a user, and remove the user's messages, reactions, status posts and files from the server
+       [--wait 10m]          how long to wait for the purge to finish; 0 starts the purge without waiting
+       [--yes]               skip the confirmation (required in scripts)
+  user delete ID             permanently delete an account and its queued messages
+       [--media]             also delete all files that the user has uploaded
+       [--yes]               skip the confirmation (required in scripts)
   connections [--json]       list the open connections of all nodes
-       [--user ID]           only those of this user; also --address IP and --node NUMBER
-       [--closed]            list recent closes instead, each with its code and reason
-       [--by COLUMN]         count them by address, client or node, the largest first
-       [--limit 100]         how many rows, 10000 at most
-  usage [--json]             show each node's disk and memory by kind, and the largest mailboxes
-  actor top [--json]         show the busiest actors, shards and senders of all nodes
-       [--for 5s]            how long to measure, 20s at most
-       [--limit 10]          how many of each, 100 at most
-  actor show ID [--json]     show where a user or group lives, what waits for it, and its last fault
-  trace USER [--json]        print what happens to a user's connections and messages, without content
-       [--for 1m]            for how long, 1h at most
-  debug --to FILE.zip        write one archive from all nodes for a bug report
-       [--json]              print its manifest, which lists what is missing
-  group delete ID            delete a group or channel and its history permanently
-       [--yes]               do not ask; a script needs it
-  media delete ID            take a file down permanently, with every id of the same bytes
-  media taken-down           print the list of takedowns, for --taken-down of restore and recover
-  invite [--json]            print a link with which one person creates an account
-  report list [resolved]     show users' open reports, or the resolved ones, newest first
+       [--user ID]           list only this user's connections; you can also filter with --address IP and --node NUMBER
+       [--closed]            list recently closed connections instead, with their close codes and reasons
+       [--by COLUMN]         count the connections by address, client or node, with the largest count first
+       [--limit 100]         maximum number of rows, up to 10000
+  usage [--json]             show each node's disk and memory usage by category, and the largest mailboxes
+  actor top [--json]         show the busiest actors (such as users and groups), shards and senders across all nodes
+       [--for 5s]            how long to measure, at most 20s
+       [--limit 10]          maximum number of rows in each table, up to 100
+  actor show ID [--json]     show the shard, node, queued work and last failure of a user or group
+  trace USER [--json]        print live events for a user's connections and messages, without message content
+       [--for 1m]            how long to trace, at most 1h
+  debug --to FILE.zip        collect diagnostics from all nodes into one archive for a bug report
+       [--json]              print the archive's manifest, which lists anything that could not be collected
+  group delete ID            permanently delete a group or channel and its history
+       [--yes]               skip the confirmation (required in scripts)
+  media delete ID            permanently take down a media file, including all uploads that have the same content
+  media taken-down           print the list of files taken down, for the --taken-down flag of restore and recover
+  invite [--json]            print an invitation link that lets one person create an account
+  report list [resolved]     list the open (or resolved) reports that users have filed, newest first
        [--limit 100] [--json]
-  report resolve ID          close a report
-  audit [operator|api-key]   show what operators and API keys did, newest first
-       [--user ID]           only the entries about this user
+  report resolve ID          mark a report as resolved
+  audit [operator|api-key]   show the audit log of actions by operators and API keys, newest first
+       [--user ID]           show only the entries about this user
        [--limit 100] [--json]
-  api-key create [NAME]      print a new key for the server API; it is shown only once
+  api-key create [NAME]      create a key for the server API and print it; the key is shown only once
   api-key list [--json]      list the API keys
-  api-key revoke ID          make every node refuse an API key, permanently
-  webhooks failed [--json]   list the events that the receiver keeps refusing
-  webhooks retry [ID...]     send these events again now, or all of them
-  webhooks drop ID...|--all  delete such events permanently
-  key list [--json]          list the keys whose tokens are valid
-  key rotate                 sign new tokens with a new key; older tokens stay valid
-  key retire ID              refuse the tokens of an older key, permanently
+  api-key revoke ID          permanently revoke an API key on every node
+  webhooks failed [--json]   list the failed events, which the webhook receiver has repeatedly refused
+  webhooks retry [ID...]     retry the given failed events now; without ids, retry all failed events
+  webhooks drop ID...|--all  permanently delete failed events
+  key list [--json]          list the token signing keys that are currently accepted
+  key rotate                 sign new tokens with a new key; existing tokens stay valid
+  key retire ID              permanently stop accepting tokens that were signed with an older key
 
-ADDR is host:port, http://host:port, https://host:port or the path of a socket file. The
-default is ROOKERY_ADMIN, or else 127.0.0.1:9090. A locked admin address needs these flags,
-or their variables, such as ROOKERY_ADMIN_TOKEN_FILE:
-  --admin-token-file F       the node's token
-  --admin-ca F               the CA of its certificate, instead of the system's
-  --admin-tls-cert F         or that certificate itself, trusted under any name
+ADDR is host:port, http://host:port, https://host:port or the path of a Unix socket. The
+default is the value of ROOKERY_ADMIN, or 127.0.0.1:9090 if that variable is not set.
+
+If the admin address requires a token or uses TLS, pass the following flags. Each flag also
+has an environment variable, such as ROOKERY_ADMIN_TOKEN_FILE.
+  --admin-token-file F       file with the node's admin token
+  --admin-ca F               CA certificate that verifies the admin address, instead of the system's CAs
+  --admin-tls-cert F         the admin address's own certificate, which is then trusted for any host name
 `
 
 // call is one invocation of the command.
@@ -299,27 +301,27 @@ func (c *call) checkFlags(line string) error {
 	case c.limit < 1:
 		return errors.New("--limit must be at least 1")
 	case c.check && line != "status":
-		return errors.New("--check belongs to status")
+		return errors.New("--check applies only to status")
 	case c.all && line != "webhooks retry" && line != "webhooks drop":
-		return errors.New("--all belongs to webhooks retry and webhooks drop, without ids")
+		return errors.New("--all applies only to webhooks retry and webhooks drop, without ids")
 	case c.media && !strings.HasPrefix(line, "user delete "):
-		return errors.New("--media belongs to user delete")
+		return errors.New("--media applies only to user delete")
 	case c.until != nil && !strings.HasPrefix(line, "user ban "):
-		return errors.New("--until belongs to user ban")
+		return errors.New("--until applies only to user ban")
 	case c.about != nil && !strings.HasPrefix(line, "audit") && line != "connections":
-		return errors.New("--user belongs to audit and connections")
+		return errors.New("--user applies only to audit and connections")
 	case len(c.connectionQuery) > 0 && line != "connections":
-		return errors.New("--address, --node, --by and --closed belong to connections")
+		return errors.New("--address, --node, --by and --closed apply only to connections")
 	case c.period != 0 && line != "actor top" && !strings.HasPrefix(line, "trace"):
-		return errors.New("--for belongs to actor top and trace")
+		return errors.New("--for applies only to actor top and trace")
 	case c.whenSafe && line != "drain":
-		return errors.New("--when-safe belongs to drain")
+		return errors.New("--when-safe applies only to drain")
 	case c.metrics != "" && (!c.check || c.json):
-		return errors.New("--metrics needs status --check, and has no --json")
+		return errors.New("--metrics requires status --check, and cannot be combined with --json")
 	case c.allowAbsent && c.metrics == "":
-		return errors.New("--allow-absent belongs to status --check --metrics")
+		return errors.New("--allow-absent applies only to status --check --metrics")
 	case c.cancel && (!strings.HasPrefix(line, "node remove ") || c.force):
-		return errors.New("--cancel belongs to node remove, without --force")
+		return errors.New("--cancel applies only to node remove, without --force")
 	}
 	return nil
 }

@@ -26,7 +26,7 @@ func (c *call) debug(ctx context.Context) error {
 		return fmt.Errorf("%w: %w", ErrUsage, cmp.Or(err, errors.New("debug needs --to FILE.zip")))
 	}
 	if _, err := os.Lstat(to); err == nil {
-		return fmt.Errorf("no archive was written to %s: it exists, and is never overwritten; give each archive a name of its own", to)
+		return fmt.Errorf("no archive was written to %s: the file exists, and is never overwritten; choose another name", to)
 	}
 
 	zipped, err := c.download(ctx, http.MethodGet, "/v1/debug", nil)
@@ -47,7 +47,7 @@ func (c *call) debug(ctx context.Context) error {
 	if c.json {
 		return c.print(manifest)
 	}
-	fmt.Fprintf(c.out, "Wrote %s. It holds no secrets, messages or client addresses, but its logs can name users and hosts.\n", to)
+	fmt.Fprintf(c.out, "Wrote %s. It contains no secrets, messages or client addresses, but its logs can include user and host names.\n", to)
 	for _, m := range manifest.Missing {
 		fmt.Fprintf(c.out, "Missing from node %d: %s (%s)\n", m.Node, shown(cmp.Or(m.File, "all files")), shown(m.Error))
 	}

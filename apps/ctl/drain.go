@@ -28,7 +28,7 @@ func (c *call) awaitSafeStop(ctx context.Context) error {
 		case groups == 0:
 			return nil
 		default:
-			failures, err = 0, fmt.Errorf("%d Raft groups have no majority without it. %s", groups, s.Summary())
+			failures, err = 0, fmt.Errorf("%d Raft groups have no majority without this node. %s", groups, s.Summary())
 		}
 		if failures == maxFailures || !time.Now().Before(until) {
 			return fmt.Errorf("the node is not drained: %w", err)
@@ -91,7 +91,7 @@ func drainProgress(left, gone int, took time.Duration) string {
 		return line
 	}
 	rate := float64(gone) / took.Seconds()
-	return fmt.Sprintf("%s At %.0f a second, they need %v.", line, rate, time.Duration(math.Ceil(float64(left)/rate))*time.Second)
+	return fmt.Sprintf("%s At %.0f per second, moving them will take %v.", line, rate, time.Duration(math.Ceil(float64(left)/rate))*time.Second)
 }
 
 func (c *call) drain(ctx context.Context) error {
@@ -108,7 +108,7 @@ func (c *call) drain(ctx context.Context) error {
 	err := c.ask(ctx, http.MethodPost, "/v1/drain", &left)
 	stopReporting()
 	if errors.Is(err, context.Canceled) {
-		return fmt.Errorf("%w. The drain goes on; `rookery ctl undrain` ends it", err)
+		return fmt.Errorf("%w. The drain continues; `rookery ctl undrain` cancels it", err)
 	}
 	if err != nil {
 		return err
@@ -121,15 +121,15 @@ func (c *call) drain(ctx context.Context) error {
 		fmt.Fprintf(c.out, "WARNING: %s.\n", left.Warning)
 	}
 	if left.Stopping {
-		fmt.Fprintf(c.out, "The node is shutting down, and exits by itself. It has %d sessions left.\n", left.Sessions)
+		fmt.Fprintf(c.out, "The node is shutting down, and will exit automatically. It has %d sessions left.\n", left.Sessions)
 		return nil
 	}
-	fmt.Fprintln(c.out, "The node takes no WebSocket clients until it restarts or you run `rookery ctl undrain`.")
+	fmt.Fprintln(c.out, "The node accepts no WebSocket clients until it restarts or you run `rookery ctl undrain`.")
 	if left.Sessions > 0 {
 		fmt.Fprintf(c.out, "It still has %d sessions.\n", left.Sessions)
 	}
 	if left.Leads > 0 {
-		fmt.Fprintf(c.out, "It still leads %d Raft groups that no other node took over. Stopping it interrupts them.\n", left.Leads)
+		fmt.Fprintf(c.out, "It still leads %d Raft groups that no other node took over. Stopping the node interrupts those groups.\n", left.Leads)
 	}
 	const empty = "It has no sessions and leads no shard."
 	switch {
@@ -139,7 +139,7 @@ func (c *call) drain(ctx context.Context) error {
 	case c.whenSafe:
 		fmt.Fprintln(c.out, empty, "You can stop it.")
 	default:
-		fmt.Fprintln(c.out, empty, "You can stop it if `rookery ctl status` said OK before. Stop one data node at a time.")
+		fmt.Fprintln(c.out, empty, "You can stop it if `rookery ctl status` reported OK before the drain. Stop one data node at a time.")
 	}
 	return nil
 }
@@ -151,6 +151,6 @@ func (c *call) undrain(ctx context.Context) error {
 	if c.json {
 		return c.print(struct{}{})
 	}
-	fmt.Fprintln(c.out, "The node takes clients and leads shards again.")
+	fmt.Fprintln(c.out, "The node accepts clients and leads shards again.")
 	return nil
 }

@@ -87,7 +87,7 @@ func TestDrainShowsProgress(t *testing.T) {
 	if out, err := node.call(t, "drain", "--json"); err != nil || !json.Valid([]byte(out)) {
 		t.Errorf("got %q, %v", out, err)
 	}
-	if got := drainProgress(24_000, 2000, 5*time.Second); got != "24000 sessions are left. At 400 a second, they need 1m0s." {
+	if got := drainProgress(24_000, 2000, 5*time.Second); got != "24000 sessions are left. At 400 per second, moving them will take 1m0s." {
 		t.Error(got)
 	}
 }
@@ -99,7 +99,7 @@ func TestDrainOfStoppingNode(t *testing.T) {
 	}))}
 	defer node.Close()
 
-	if out, err := node.call(t, "drain"); err != nil || !strings.Contains(out, "exits by itself") || strings.Contains(out, "undrain") {
+	if out, err := node.call(t, "drain"); err != nil || !strings.Contains(out, "will exit automatically") || strings.Contains(out, "undrain") {
 		t.Errorf("got %q, %v", out, err)
 	}
 }

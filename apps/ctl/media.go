@@ -32,7 +32,7 @@ const thumbnailsStay = "A message keeps its file's thumbnail and caption until y
 
 // showWhatStays follows a takedown. It warns, also with --json, if a restore could undo it.
 func (c *call) showWhatStays(ctx context.Context) {
-	note := "Earlier backups keep the bytes. A restore leaves them out if the list of takedowns is beside the backup (docs/reference/backups.md).\n"
+	note := "Earlier backups still contain the file. A restore omits the file if the takedown list is stored next to the backup (docs/reference/backups.md).\n"
 	s, err := c.fetchStatus(ctx)
 	failed := false
 	for _, m := range s.Members {
@@ -43,11 +43,11 @@ func (c *call) showWhatStays(ctx context.Context) {
 	}
 	switch {
 	case err != nil || failed:
-		note += "Check with rookery ctl status that the nodes have stored it."
+		note += "Check with rookery ctl status that the nodes have stored the list."
 	case s.Backup == nil:
-		note += "No node that responds has backup-to, so run rookery ctl backup now: it stores the list."
+		note += "No reachable node has backup-to set, so run rookery ctl backup now to store the list."
 	default:
-		note += "It is stored in backup-to. For backups elsewhere, run rookery ctl backup there."
+		note += "The list is stored in backup-to. If you keep backups in another location, run rookery ctl backup with that location."
 	}
 	if !c.json {
 		fmt.Fprintf(c.out, "%s\n%s\n", thumbnailsStay, note)

@@ -22,7 +22,7 @@ func (c *call) purgeUser(ctx context.Context, id, path string) error {
 		return err
 	}
 	if !c.json {
-		fmt.Fprintf(c.out, "user %s is banned; the purge has started, and goes on if you stop this command\n", id)
+		fmt.Fprintf(c.out, "user %s is banned; the purge has started, and continues if you stop this command\n", id)
 	}
 
 	var lastErr error

@@ -63,7 +63,7 @@ func (c *call) remove(ctx context.Context, name string) error {
 
 func (c *call) showNextSteps(out agent.Removal) {
 	if len(out.Next) > 0 {
-		fmt.Fprintln(c.out, "\nAfter the removal, unless you trust whoever can read the node's disk:")
+		fmt.Fprintln(c.out, "\nAfter the removal, take these steps, unless you trust everyone who can read the node's disk:")
 	}
 	for _, step := range out.Next {
 		fmt.Fprintf(c.out, "- %s\n", step)
@@ -98,7 +98,7 @@ func (c *call) followRemoval(ctx context.Context, out agent.Removal) error {
 		wasLeaving = wasLeaving || leaving
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("node %d is still leaving after %v; `rookery ctl status` shows its progress, and --cancel ends the removal", out.Number, c.wait)
+			return fmt.Errorf("node %d is still leaving after %v; `rookery ctl status` shows its progress, and --cancel cancels the removal", out.Number, c.wait)
 		case <-tick.C:
 		}
 	}

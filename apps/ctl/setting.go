@@ -95,15 +95,15 @@ func (c *call) changeSetting(ctx context.Context, method, name string, body any)
 	case s.Source == "cluster" && s.Origin == "":
 		fmt.Fprintf(c.out, "%s stays %q, and nothing is deleted. The data nodes' own values can now raise it.\n", name, s.Value)
 	case s.Origin != "":
-		fmt.Fprintf(c.out, "Here %s is %q, from the %s.\n", name, s.Value, source(s.Setting))
+		fmt.Fprintf(c.out, "On this node, %s is %q, from the %s.\n", name, s.Value, source(s.Setting))
 	default:
-		fmt.Fprintf(c.out, "%s has no value for the whole cluster. Here it is %q (%s).\n", name, s.Value, s.Source)
+		fmt.Fprintf(c.out, "%s has no value for the whole cluster. On this node, it is %q (%s).\n", name, s.Value, s.Source)
 	}
 	for _, warning := range s.Warnings {
 		fmt.Fprintln(c.out, "WARNING:", warning)
 	}
 	for _, number := range s.Pending {
-		fmt.Fprintf(c.out, "Node %d has not confirmed the change. It applies it when it reaches the cluster again.\n", number)
+		fmt.Fprintf(c.out, "Node %d has not confirmed the change. The node will apply the change when it reconnects to the cluster.\n", number)
 	}
 	return nil
 }

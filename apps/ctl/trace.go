@@ -69,7 +69,7 @@ func (c *call) printEvent(e observe.Event, missing []uint16) error {
 	var line string
 	switch e.What {
 	case observe.Started:
-		line = fmt.Sprintf("Tracing the messages of %s for %v. Times are UTC. Ctrl-C ends it.", shown(e.User), c.period)
+		line = fmt.Sprintf("Tracing the messages of %s for %v. Times are UTC. Press Ctrl-C to stop.", shown(e.User), c.period)
 	case observe.Unanswered:
 		line = fmt.Sprintf("Node %d does not answer, so its events are missing until you start the trace again: %s", e.Node, shown(e.Reason))
 	case observe.Dropped:
@@ -77,7 +77,7 @@ func (c *call) printEvent(e observe.Event, missing []uint16) error {
 	case observe.Ended:
 		line = fmt.Sprintf("The trace has ended. %d lines were dropped.", e.Lines)
 		for _, node := range missing {
-			line += fmt.Sprintf(" It lacks events of node %d.", node)
+			line += fmt.Sprintf(" Events from node %d are missing.", node)
 		}
 	case observe.Connected, observe.Closed:
 		line = shown(connectionLine(e))

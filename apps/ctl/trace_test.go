@@ -11,7 +11,7 @@ func TestTraceEndsWithTheNodesThatItLacks(t *testing.T) {
 	var c call
 	c.out = &out
 	err := c.followTrace(t.Context(), strings.NewReader(`{"event":"unanswered","node":2} {"event":"ended"}`))
-	if err != nil || !strings.HasSuffix(out.String(), "0 lines were dropped. It lacks events of node 2.\n") {
+	if err != nil || !strings.HasSuffix(out.String(), "0 lines were dropped. Events from node 2 are missing.\n") {
 		t.Errorf("%v:\n%s", err, &out)
 	}
 }

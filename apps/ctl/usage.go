@@ -42,10 +42,10 @@ func (c *call) showUsage(ctx context.Context) error {
 		}
 	})
 	if u.Partial {
-		fmt.Fprintln(c.out, "\nA node could not count every mailbox. One that has grown recently may be missing.")
+		fmt.Fprintln(c.out, "\nA node could not count every mailbox. A mailbox that has grown recently may be missing.")
 	}
 	for _, f := range u.Unanswered {
-		fmt.Fprintf(c.out, "\nNode %d is missing, with the mailboxes of the shards that it leads: %s\n", f.Node, shown(f.Error))
+		fmt.Fprintf(c.out, "\nNode %d is missing from this report, as are the mailboxes of the shards that it leads: %s\n", f.Node, shown(f.Error))
 	}
 	return nil
 }

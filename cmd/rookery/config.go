@@ -14,8 +14,9 @@ import (
 )
 
 const configHelp = `Check the configuration and print it as YAML, with the source of each value.
-It takes the flags of rookery serve and starts nothing. If a node runs in the data
-directory, that node makes the check, and tries the addresses and services that have changed.
+This command accepts the same flags as rookery serve, but does not start a node.
+If a node is already running in the data directory, that node performs the check.
+The running node also tests any addresses and external services that have changed.
 
 Usage:
   rookery config [flags]
@@ -23,9 +24,9 @@ Usage:
 
 // config prints the configuration that serve would run with.
 func config(ctx context.Context, args []string, std streams) error {
-	defaults := settings.Switch{Name: "defaults", Doc: "Print a starter file with every setting at its default, commented out."}
-	secrets := settings.Switch{Name: "show-secrets", Doc: "Print whole URLs, with their secrets, in a terminal too."}
-	reload := settings.Switch{Name: "reload", Doc: "Fail unless a node runs in the data directory, and would accept SIGHUP."}
+	defaults := settings.Switch{Name: "defaults", Doc: "Print a configuration file template, with every setting commented out and at its default."}
+	secrets := settings.Switch{Name: "show-secrets", Doc: "Print complete URLs, including any secrets, even if the output is a terminal."}
+	reload := settings.Switch{Name: "reload", Doc: "Succeed only if a node is running in the data directory and would accept SIGHUP with these settings."}
 	environ := os.Environ()
 	if slices.Contains(args, "--"+defaults.Name) {
 		environ = nil // the environment must not affect the defaults
@@ -57,7 +58,7 @@ func config(ctx context.Context, args []string, std streams) error {
 	case e.Switch(secrets.Name):
 		render = e.YAML
 	case isRedirected(std.out) && e.HasSecrets(): // scripts make a node's file in this way
-		fmt.Fprintln(std.err, "rookery: warning: the output has whole URLs, with any secrets in them")
+		fmt.Fprintln(std.err, "rookery: warning: the output contains complete URLs, including any secrets")
 		render = e.YAML
 	}
 	text, err := render()

@@ -246,7 +246,7 @@ func TestMissingFilesAreReported(t *testing.T) {
 		faults []string
 	}{
 		{[]string{"--gossip=127.0.0.1:0", "--cluster-key", nowhere, "--tls-cert", nowhere, "--tls-key", folder}, []string{
-			"--cluster-key: stat " + nowhere, "--tls-cert: stat " + nowhere, "--tls-key: " + folder + " is a folder",
+			"--cluster-key: stat " + nowhere, "--tls-cert: stat " + nowhere, "--tls-key: " + folder + " is a directory",
 		}},
 		{[]string{"--gossip=127.0.0.1:0", "--node-cert", nowhere, "--node-key", nowhere, "--node-ca", nowhere}, []string{
 			"--node-cert: stat ", "--node-key: stat ", "--node-ca: stat ",

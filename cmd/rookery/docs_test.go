@@ -27,7 +27,7 @@ func TestDocsAreCurrent(t *testing.T) {
 func commandsPage(t *testing.T) string {
 	t.Helper()
 	page := doctest.Title("Commands", "the help of each command")
-	page += "\nThis page has what `--help` prints. A command exits with 2 for wrong arguments, and with 1 for any other failure.\n" + block(usage())
+	page += "\nThis page shows the `--help` output of each command. A command exits with status 2 if its arguments are invalid, and with status 1 for any other failure.\n" + block(usage())
 	for _, c := range commands() {
 		if c.args == "" {
 			continue // the list of commands says all there is

@@ -12,11 +12,13 @@ import (
 	"github.com/rookery-im/rookery/node/settings"
 )
 
-const initHelp = `Create a cluster that other nodes join with tokens, and exit.
+const initHelp = `Create a new cluster and exit. Other nodes can then join the cluster with tokens.
 
-Run it once on the first machine, with the user and the settings of rookery serve.
-They must include gossip. Do not make it a part of the service's start: a node
-that has lost its data directory would then create a second cluster.
+Run this command once, on the first machine. Use the same operating system user
+and the same settings as for rookery serve. The settings must include gossip.
+
+Do not run this command automatically when the service starts. If the node ever
+lost its data directory, the command would create a second cluster.
 
 Usage:
   rookery init [flags]
@@ -34,7 +36,7 @@ func initCluster(ctx context.Context, args []string, std streams) error {
 		return nil
 	}
 	if err == nil && e.Config.Node.Place.Init != "" {
-		return &usageError{errors.New("replace init-cluster with gossip in the settings: with it, a node that has lost its data directory can create a second cluster")}
+		return &usageError{errors.New("replace init-cluster with gossip in the settings: with init-cluster, a node that has lost its data directory can create a second cluster")}
 	}
 	// The settings are valid only with init-cluster, whose address gossip overrides.
 	if e, err = settings.Load(slices.Concat([]string{"--init-cluster=127.0.0.1"}, args), os.Environ()); err != nil {
@@ -61,6 +63,6 @@ func initCluster(ctx context.Context, args []string, std streams) error {
 	if err := errors.Join(ctx.Err(), n.Drain()); err != nil {
 		return err
 	}
-	fmt.Fprintf(std.out, "The cluster is in %s. Start `rookery serve` with the same settings.\nTo add nodes, then run `rookery ctl join-token`.\n", cfg.Data)
+	fmt.Fprintf(std.out, "The cluster is in %s. Start `rookery serve` with the same settings.\nThen, to add nodes, run `rookery ctl join-token`.\n", cfg.Data)
 	return nil
 }

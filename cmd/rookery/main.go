@@ -54,11 +54,11 @@ func commands() []command {
 		}},
 		{"ctl", "[--admin ADDR] COMMAND", "manage a running node (rookery ctl lists the commands)", interruptible(control)},
 		{"tls", "init|node --data DIR", "create the certificates that cluster nodes use", interruptible(tlsFiles)},
-		{"restore", "--from BACKUP --data DIR", "make a new cluster from a backup", interruptible(restoreBackup)},
-		{"recover", "--from DIR --data DIR", "make a new cluster from the last surviving node", interruptible(recoverCluster)},
+		{"restore", "--from BACKUP --data DIR", "create a new cluster from a backup", interruptible(restoreBackup)},
+		{"recover", "--from DIR --data DIR", "create a new cluster from the last surviving node", interruptible(recoverCluster)},
 		{"config", "[flags]", "print the configuration that serve would run with", config},
-		{"bench", "SCENARIO [flags]", "measure a node (rookery bench lists the scenarios)", measure},
-		{"plan", "[flags]", "size a deployment", sizeDeployment},
+		{"bench", "SCENARIO [flags]", "benchmark a node (rookery bench lists the scenarios)", measure},
+		{"plan", "[flags]", "estimate the hardware that a deployment needs", sizeDeployment},
 		{"version", "", "print the version", printVersion},
 	}
 }
@@ -92,7 +92,7 @@ func usage() string {
 	for _, c := range commands() {
 		fmt.Fprintf(&b, "  rookery %-*s   %s\n", widest, call(c), c.doc)
 	}
-	b.WriteString("\nThe quick start, the protocol and all settings are in README.md, docs/protocol.md\nand docs/reference/configuration.md.\n")
+	b.WriteString("\nSee README.md for the quick start, docs/protocol.md for the protocol,\nand docs/reference/configuration.md for all settings.\n")
 	return b.String()
 }
 

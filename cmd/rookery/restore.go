@@ -18,35 +18,37 @@ import (
 	"github.com/rookery-im/rookery/persistence/datadir"
 )
 
-const restoreUsage = `Make the data directory of a new one-node cluster from a backup (docs/operators/backup.md).
+const restoreUsage = `Restore a backup into the data directory of a new one-node cluster (docs/operators/backup.md).
 
 Usage:
   rookery restore --from DIR|s3://BUCKET/PREFIX --data DIR [--shards N] [--drill]
   rookery restore --from DIR|s3://BUCKET/PREFIX --check
 
-  --data DIR               a new or empty directory
-  --shards N               the new cluster's number of shards, 1 to 4096; by default the backup's
-  --drill                  make a test copy, which never calls webhooks, push services or buckets
-  --taken-down PATH        also leave out the files that this names: a stopped node's data directory, the output
-                           of ctl media taken-down, or a file with one media id on each line
-  --apply-list CLUSTER     apply the takedowns of another restored cluster, whose list is beside the backup
-  --ignore-list CLUSTER    ignore them, as for a test copy
-  --skip-damaged-lists     go on if a list of takedowns beside the backup cannot be read
-  --check                  only read the whole backup, verify it, and name the actors that fail
+  --data DIR               the data directory to create; it must be new or empty
+  --shards N               number of shards in the new cluster, 1 to 4096 (default: the same as in the backup)
+  --drill                  restore a test cluster, which never calls webhooks, push services or S3 buckets
+  --taken-down PATH        do not restore the media files that PATH lists as taken down (deleted by a moderator).
+                           PATH is a stopped node's data directory, the saved output of rookery ctl media
+                           taken-down, or a file with one media id per line
+  --apply-list CLUSTER     apply the media takedown list that another restored cluster has stored next to the backup
+  --ignore-list CLUSTER    ignore the takedown list of that cluster, for example because it was a test cluster
+  --skip-damaged-lists     continue even if a takedown list next to the backup cannot be read
+  --check                  verify the whole backup without restoring it, and list the actors (such as users and
+                           groups) that fail verification
 ` + backup.OptionsUsage
 
-const recoverUsage = `Make the data directory of a new one-node cluster from what is left of a cluster that has
-permanently lost its majority (docs/operators/repair.md).
+const recoverUsage = `Recover the data of a cluster that has permanently lost its majority (quorum). The command reads the
+surviving nodes' data, and creates the data directory of a new one-node cluster (docs/operators/repair.md).
 
 Usage:
-  rookery recover --from DIR                     list what may be lost
-  rookery recover --from DIR --data DIR --yes    list it, then recover
+  rookery recover --from DIR                     list the data that may be lost
+  rookery recover --from DIR --data DIR --yes    list the data that may be lost, then recover
 
-  --from DIR           the data directory of a stopped node, which is only read; repeat it for each survivor
-  --data DIR           a new or empty directory
-  --shards N           the new cluster's number of shards, 1 to 4096; by default the old cluster's
-  --taken-down PATH    also leave out the files that this names, as for rookery restore
-  --drill              make a test copy, as for rookery restore
+  --from DIR           data directory of a stopped node, which is not modified; repeat the flag for each surviving node
+  --data DIR           the data directory to create; it must be new or empty
+  --shards N           number of shards in the new cluster, 1 to 4096 (default: the same as in the old cluster)
+  --taken-down PATH    do not recover the media files that PATH lists as taken down (see rookery restore --help)
+  --drill              create a test cluster, which never calls webhooks, push services or S3 buckets
 `
 
 const drillSteps = `
@@ -55,7 +57,7 @@ Start it at an address that clients do not use:
 
   rookery serve --data %[1]s
 
-It stays a drill: whatever its settings, it calls no webhook, sends no push notification,
+The cluster stays a drill permanently: regardless of its settings, it calls no webhook, sends no push notification,
 and writes to no bucket or scheduled backup.
 `
 
@@ -125,9 +127,9 @@ func restoreBackup(ctx context.Context, args []string, std streams) error {
 	}
 	found, err := backup.FindTakedowns(ctx, backup.Parent(folder))
 	if err != nil && !*skipLists && !errors.Is(err, backup.ErrUnlisted) {
-		return fmt.Errorf("read the lists of takedowns beside %s: %w\n--skip-damaged-lists goes on without those; files that only they name then come back", *from, err)
+		return fmt.Errorf("read the takedown lists next to %s: %w\n--skip-damaged-lists continues without the damaged lists, and restores the files that only those lists name", *from, err)
 	} else if err != nil {
-		fmt.Fprintf(std.out, "WARNING: files that were taken down may come back: %v\n", err)
+		fmt.Fprintf(std.out, "WARNING: files that were taken down may be restored: %v\n", err)
 	}
 	build.Takedowns.Searched, build.Takedowns.Found = true, found
 	read := func(to backup.Sink) error {
@@ -204,7 +206,7 @@ func recoverCluster(ctx context.Context, args []string, std streams) error {
 // checkOutside refuses to write into the source, which the operator may delete afterwards.
 func checkOutside(source, name, path string) error {
 	if path != "" && datadir.Contains(source, path) {
-		return &usageError{fmt.Errorf("%s: %s is inside %s, which is only read; give a directory elsewhere", name, path, source)}
+		return &usageError{fmt.Errorf("%s: %s is inside %s, which must not be modified; choose a directory elsewhere", name, path, source)}
 	}
 	return nil
 }
@@ -224,12 +226,12 @@ func buildCluster(ctx context.Context, data string, o restore.Options, read func
 	}
 	fmt.Fprintf(out, `
 %s is the first node of the new cluster %s.
-Stop every node of the old cluster, then start this one with its addresses and secrets:
+Stop every node of the old cluster, then start this node with the old cluster's addresses and secrets:
 
   rookery serve --data %[1]s
 
-For several machines, first run rookery init. Other nodes join it with empty directories.
-Repeat later unlinks, bans, password changes, revocations and deletions, also of messages.
+For a cluster on several machines, first run rookery init. The other nodes join with empty data directories.
+Repeat any unlinks, bans, password changes, revocations and deletions (including deletions of messages) that are newer than the restored data.
 `, data, cluster)
 	return nil
 }

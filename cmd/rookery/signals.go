@@ -50,7 +50,7 @@ func interruptible(run runFunc) runFunc {
 	return func(ctx context.Context, args []string, std streams) error {
 		_, err := unlessInterrupted(ctx, cleanUpWithin, func() (any, error) { return nil, run(ctx, args, std) })
 		if errors.Is(err, errInterrupted) {
-			return fmt.Errorf("%w; delete what the command has left", err)
+			return fmt.Errorf("%w; delete any files that the command has left behind", err)
 		}
 		return err
 	}
@@ -60,7 +60,7 @@ func interruptible(run runFunc) runFunc {
 const exitRestart = 75
 
 // errRestart ends a node with exitRestart.
-var errRestart = errors.New("stopped by SIGHUP, for systemd to start it again")
+var errRestart = errors.New("stopped by SIGHUP, so that systemd restarts the node")
 
 // underSystemd reports whether the process is a service. A desktop's terminals inherit the variables of one.
 func underSystemd() bool {
@@ -120,8 +120,8 @@ func explainFurtherSignals(log *slog.Logger) (stop func()) {
 	var explaining sync.WaitGroup
 	explaining.Go(func() {
 		for range signals {
-			log.Warn(fmt.Sprintf("the node is still shutting down; to stop it at once, send SIGKILL with `kill -9 %d`, which loses nothing that was acknowledged; "+
-				"the setting drain-timeout bounds this wait", os.Getpid()))
+			log.Warn(fmt.Sprintf("the node is still shutting down; to stop it immediately, send SIGKILL with `kill -9 %d`, which loses nothing that was acknowledged; "+
+				"the setting drain-timeout limits this wait", os.Getpid()))
 		}
 	})
 	return func() {

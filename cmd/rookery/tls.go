@@ -18,20 +18,21 @@ import (
 	"github.com/rookery-im/rookery/persistence/datadir"
 )
 
-const tlsUsage = `Create the certificates and the gossip key for a cluster whose CA stays offline.
-Without that need, rookery init is simpler. See docs/operators/certificates.md.
+const tlsUsage = `Create the certificates and the gossip key for a cluster whose certificate authority (CA) is
+kept offline. If you do not need an offline CA, rookery init is simpler.
+See docs/operators/certificates.md.
 
 Usage:
   rookery tls init --data DIR [--ca DIR]    create a cluster's CA and gossip key, and the first node's certificate
   rookery tls node --data DIR [--ca DIR]    create a certificate for another node, or renew one
 
-The certificate authority (CA) goes into the --ca directory (default ./ca). Keep it,
-and especially ca-key.pem, off the nodes.
+The CA's files are written to the --ca directory (default ./ca). Do not store that
+directory on the nodes, especially the file ca-key.pem.
 
-The node's files go into DIR/tls: cluster.key, ca.pem, node.pem and node-key.pem.
-The node finds them there without flags. A certificate names its node, so
-this command also creates the data directory. Move that directory to the node's
-machine before the first start. The node must not be running.
+The node's files are written to DIR/tls: cluster.key, ca.pem, node.pem and node-key.pem.
+The node finds them there automatically. A certificate contains the id of its node, so
+this command also creates the node's data directory. Move that directory to the node's
+machine before the first start. Do not run this command while the node is running.
 `
 
 // tlsFiles is `rookery tls`.
@@ -61,7 +62,7 @@ func tlsFiles(_ context.Context, args []string, std streams) error {
 		}
 	}
 	if own := enroll.In(*data); own.Has(enroll.AddressFile) {
-		return fmt.Errorf("the cluster of %s renews its certificates by itself; to change to an offline CA, first move %s away on every node", *data, own)
+		return fmt.Errorf("the cluster of %s renews its certificates automatically; to switch to an offline CA, first move %s away on every node", *data, own)
 	}
 	switch what {
 	case "init":
@@ -75,7 +76,7 @@ func tlsFiles(_ context.Context, args []string, std streams) error {
 		return err
 	}
 	at := filepath.Join(*data, "tls")
-	fmt.Fprintf(std.out, "%s is ready. The node finds these files by itself, so all flags but the first are optional:\n\n  --data %s --cluster-key %s --node-cert %s --node-key %s --node-ca %s\n",
+	fmt.Fprintf(std.out, "%s is ready. The node finds these files automatically, so only --data is required:\n\n  --data %s --cluster-key %s --node-cert %s --node-key %s --node-ca %s\n",
 		at, *data, filepath.Join(at, "cluster.key"), filepath.Join(at, "node.pem"), filepath.Join(at, "node-key.pem"), filepath.Join(at, "ca.pem"))
 	return nil
 }
@@ -83,7 +84,7 @@ func tlsFiles(_ context.Context, args []string, std streams) error {
 // initTLS creates the CA for the cluster that the data directory belongs to, or will create.
 func initTLS(data, ca string) error {
 	if _, err := os.Lstat(filepath.Join(ca, "ca.pem")); err == nil {
-		return fmt.Errorf("%s already holds a certificate authority; use `rookery tls node` to issue certificates with it", ca)
+		return fmt.Errorf("%s already contains a certificate authority; use `rookery tls node` to issue certificates with it", ca)
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}

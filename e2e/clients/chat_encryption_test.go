@@ -26,7 +26,7 @@ func TestChatApprovesDevice(t *testing.T) {
 	bob.Run("/history alice\n", 0, "* today hh:mm * alice: alice has a new device (2)")
 
 	alice.Gets("bob: meanwhile\n")
-	alice.Run("/devices\n/approve 0000-0000\n", 1, "device 2 waits, and should show "+code+"\n", "! no device that waits for approval has this code")
+	alice.Run("/devices\n/approve 0000-0000\n", 1, "device 2 waits for approval, and should show "+code+"\n", "! no device that waits for approval has this code")
 	alice.Run("/approve "+strings.ToLower(code)+"\n/share 2\n", 0, "* device 2 is approved\n")
 	if out = tablet.Gets("* the history of device 1 has arrived"); strings.Contains(out, "hello") || strings.Count(out, "bob: meanwhile\n") != 1 {
 		t.Errorf("want only the placeholder's message printed in\n%s", out)

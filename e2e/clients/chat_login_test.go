@@ -92,7 +92,7 @@ func TestChatLogin(t *testing.T) {
 	d.Answers(`call you`, "")
 	d.Answers(`Choose a password`, "1234567890")
 	d.Answers(`Once more`, "1234567890")
-	d.Shows(`takes no new accounts`, `left with 1`)
+	d.Shows(`does not accept new accounts`, `left with 1`)
 }
 
 // A name that is taken costs a try, not the way in.

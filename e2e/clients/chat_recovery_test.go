@@ -39,7 +39,7 @@ func TestChatBenLogsInAgain(t *testing.T) {
 	number := regexp.MustCompile(`\d{5}( \d{5}){11}`).FindString(anna.Run("/safety ben\n", 0))
 	ben.Run("/logout\n/logout ben\n", 0, "The vault is up to date", "* ben is logged out\n")
 	anna.Run("@ben and buy milk\n", 1, "waiting: ben has no device that could read it")
-	anna.Run("@anna this one is not held up\n/logout\n", 0, "you would lose 1 unsent message, which nothing brings back")
+	anna.Run("@anna this one is not held up\n/logout\n", 0, "you would lose 1 unsent message, which cannot be recovered")
 
 	out = ben.Run("/recover "+key[1:]+"\n/history anna\n", 1, "type /recover KEY; without your recovery key, /reset", "! that key has a typo")
 	if strings.Contains(out, "kids") {

@@ -61,7 +61,7 @@ func TestClusterOperatorLooksAtConnections(t *testing.T) {
 	operator.CtlFails("no node with this number", "connections", "--node", "9")
 	operator.CtlFails("--address: must be an IP address", "connections", "--address", office+":80")
 	operator.CtlFails("--by: must be address, client or node", "connections", "--by", "user")
-	operator.CtlFails("belong to connections", "status", "--closed")
+	operator.CtlFails("apply only to connections", "status", "--closed")
 
 	// Alice's device connects elsewhere, a stranger is refused, and Bob leaves.
 	dial(c.Nodes[2], office, harness.HelloText(tokens["alice/1"], 0))

@@ -123,7 +123,7 @@ func TestASignalEndsAStartThatWaits(t *testing.T) {
 	}
 	s := harness.NewServer(t, "--shards=1", "--webhook-secret-file", pipe)
 	s.Start()
-	s.AwaitLogged("the start waits for its writer")
+	s.AwaitLogged("startup waits until another process writes to it")
 	if s.Stop(); !s.Process.ProcessState.Success() || !strings.Contains(s.Logged(), "before the start has finished") {
 		t.Errorf("the node ended with %v", s.Process.ProcessState)
 	}

@@ -117,7 +117,7 @@ func drainAndUndrain(s *harness.Server, other *harness.Server, token string) {
 	if _, _, err := s.Hello(token); err == nil || !strings.Contains(err.Error(), "503") {
 		t.Errorf("a new client of the drained node: %v", err)
 	}
-	if err := ctl("undrain", "takes clients"); err != nil {
+	if err := ctl("undrain", "accepts clients"); err != nil {
 		t.Fatal(err)
 	}
 	expect(true)

@@ -42,7 +42,7 @@ func TestInheritedSettingsOpen(t *testing.T) {
 		c.TimeToLive, c.Registration = node.DefaultConfig().TimeToLive, ""
 		c.Settings = settings.Of(*c)
 	})
-	s.expectCtl("status", "no node states any longer: registration, time-to-live.")
+	s.expectCtl("status", "no longer in any node's configuration: registration, time-to-live.")
 	if mode := s.Registration(); mode != "closed" {
 		t.Errorf("registration is %s", mode)
 	}

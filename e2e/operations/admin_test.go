@@ -62,7 +62,7 @@ func TestAdminLock(t *testing.T) {
 	s.CtlFails("admin token", "--admin", named, "--admin-ca", cert, "status", "--check", "--wait", "1h")
 	s.CtlFails("--admin-ca", "--admin", named, "status", "--check", "--wait", "1h")
 	s.CtlFails("not the one", "--admin", address, "--admin-tls-cert", other, "status")
-	s.CtlFails("wants TLS", "--admin", address, "status")
+	s.CtlFails("requires TLS", "--admin", address, "status")
 	if strings.Contains(s.Logged(), token) {
 		t.Error("the log has the token")
 	}

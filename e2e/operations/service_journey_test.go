@@ -156,7 +156,7 @@ func TestServiceOutlivesItsFirstNode(t *testing.T) {
 	second.Ctl("node", "remove", "1", "--yes")
 	(&traffic.Director{T: t}).AwaitEnd(first, 0, "permanently removed")
 	expectService(third, want, "remembered", token)
-	third.AwaitStatus("no node states any longer: backup-every, backup-keep")
+	third.AwaitStatus("no longer in any node's configuration: backup-every, backup-keep")
 	third.MediaClient(token).Upload("name=a", "application/octet-stream", harness.RandomFile(1, 2000))
 	if local := append(second.MediaFiles(), third.MediaFiles()...); len(local) > 0 {
 		t.Errorf("the upload is in %v, and not in the bucket", local)

@@ -82,7 +82,7 @@ func TestJoinedNodesDoTheServicesWork(t *testing.T) {
 
 	// The others keep what they have inherited, until the operator ends it.
 	restartWithout(first, service)
-	first.AwaitStatus("no node states any longer")
+	first.AwaitStatus("no longer in any node's configuration")
 	second.ExpectSetting("registration", "webhook", "cluster")
 	second.AwaitSend(token, "the backend says no")
 	for _, name := range []string{"registration", "before-send-url", "webhook-url", "backup-to"} {

@@ -97,7 +97,7 @@ func TestSettingsApplyAtOnce(t *testing.T) {
 	s.CtlFails("needs a restart", "setting", "set", "shards", "8")
 	s.CtlFails("did you mean registration?", "setting", "set", "registraton", "closed")
 	s.CtlFails("must be between 4 and", "setting", "set", "mailbox-entries", "1", "--yes")
-	s.CtlFails("a URL to ask is needed", "setting", "set", "registration", "webhook")
+	s.CtlFails("a webhook URL is needed", "setting", "set", "registration", "webhook")
 	s.CtlFails("webhook-secret-file", "setting", "set", "webhook-url", "https://127.0.0.1/events")
 }
 

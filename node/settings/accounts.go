@@ -20,59 +20,59 @@ import (
 
 func accountRows() []Setting {
 	return []Setting{{
-		Name: "registration", Scope: Service, Doc: "Who may register an account. webhook calls registration-webhook. If empty, it is invite",
+		Name: "registration", Scope: Service, Doc: "Who may register an account. In webhook mode, the service at registration-webhook approves each registration. If empty, the mode is invite",
 		kind:   optionalChoice(func(c *Config) *string { return &c.Registration }, "open", "invite", "closed", "webhook"),
 		usedBy: gateways, safer: service.MoreClosed, isOn: func(c *Config) bool { return c.Registration == "webhook" },
 	}, {
-		Name: "registration-webhook", Scope: Service, Doc: "Service that approves registrations (see docs/reference/accounts.md). http only on loopback",
+		Name: "registration-webhook", Scope: Service, Doc: "URL of the service that approves registrations (see docs/reference/accounts.md). Plain http is allowed only for loopback addresses",
 		kind: receiver(func(c *Config) *string { return &c.Webhook.URL }), check: checkCallout,
 		usedBy: gateways, safer: service.Given, failsSafely: true, feature: "registration", try: byURL(webhook.Try),
 	}, {
-		Name: "registration-webhook-secret-file", Scope: ServiceFile, Doc: "Secret that signs webhook requests: whsec_ and base64. A change applies within a second",
+		Name: "registration-webhook-secret-file", Scope: ServiceFile, Doc: "File with the secret that signs requests to registration-webhook. The secret is whsec_ followed by base64. A change to the file takes effect within a second",
 		kind: file(func(c *Config) *string { return &c.Webhook.SecretFile }), content: parsedBy(signing.Read),
 		feature: "registration-webhook",
 		needed:  by(gateways, "registration", when{Setting: "registration", Is: `"webhook"`}),
 	}, {
-		Name: "issuer", Scope: Service, Doc: "The iss claim of an external identity provider (see docs/operators/identity-providers.md). Its tokens replace registration and passwords",
+		Name: "issuer", Scope: Service, Doc: "Issuer (iss claim) of an external identity provider (see docs/operators/identity-providers.md). If set, users log in with the provider's tokens instead of registering with a password",
 		kind:   text(func(c *Config) *string { return &c.Issuer.Name }, "a string"),
 		usedBy: gateways, safer: service.Given, failsSafely: true, try: tryLogin,
 	}, {
-		Name: "issuer-audience", Scope: Service, Doc: "Required aud claim. If empty, it is issuer-client-id. * accepts the issuer's tokens for any service",
+		Name: "issuer-audience", Scope: Service, Doc: "Audience (aud claim) that the issuer's tokens must have. The default is the value of issuer-client-id. Use * to accept tokens for any audience",
 		kind:   text(func(c *Config) *string { return &c.Issuer.Audience }, "a string"),
 		usedBy: gateways, safer: service.Given, failsSafely: true, feature: "issuer",
 	}, {
-		Name: "issuer-keys", Scope: Service, Doc: "The issuer's key set (JWKS), reloaded periodically. http only on loopback",
+		Name: "issuer-keys", Scope: Service, Doc: "Location of the issuer's key set (JWKS), which is reloaded periodically. Plain http is allowed only for loopback addresses",
 		kind: path(text(func(c *Config) *string { return &c.Issuer.Keys }, "a file or URL")), checkShared: isNoFile, content: parsedBy(readKeySet),
 		usedBy: gateways, safer: service.Given, failsSafely: true, feature: "issuer", try: byURL(keyset.Try),
 		needed: by(gateways, "issuer", when{Setting: "issuer-keys", Is: service.File}),
 	}, {
-		Name: "issuer-keys-max-age", Scope: Service, Doc: "How long the last key set stays valid while reloads fail",
+		Name: "issuer-keys-max-age", Scope: Service, Doc: "How long the node keeps using the last key set if it cannot reload issuer-keys",
 		kind: scalar(func(c *Config) *time.Duration { return &c.Issuer.KeysMaxStale }, positive(duration())), byDefault: keyset.DefaultMaxStale,
 		usedBy: gateways, safer: service.Smaller, failsSafely: true, feature: "issuer",
 	}, {
-		Name: "issuer-user-claim", Scope: Service, Doc: "Claim that holds the user id",
+		Name: "issuer-user-claim", Scope: Service, Doc: "Name of the token claim that contains the user id",
 		kind: required(func(c *Config) *string { return &c.Issuer.UserClaim }, "a claim name"), byDefault: auth.DefaultUserClaim,
 		usedBy: gateways, safer: service.Given, failsSafely: true, feature: "issuer",
 	}, {
-		Name: "issuer-user-id", Scope: Service, Doc: "How that claim becomes a user id: as it is, hashed, or hashed only if it is not a valid id (see docs/reference/accounts.md)",
+		Name: "issuer-user-id", Scope: Service, Doc: "How the user id is derived from issuer-user-claim. With claim, the value is used unchanged. With hash, the value is hashed. With hash-if-needed, the value is hashed only if it is not a valid user id (see docs/reference/accounts.md)",
 		kind: choice(func(c *Config) *string { return &c.Issuer.UserID }, auth.UserIDClaim, auth.UserIDHash, auth.UserIDHashIfNeeded), byDefault: auth.UserIDClaim,
 		usedBy: gateways, safer: service.Given, failsSafely: true, feature: "issuer",
 	}, {
-		Name: "issuer-device-claim", Scope: Service, Doc: "Optional claim that holds the device id",
+		Name: "issuer-device-claim", Scope: Service, Doc: "Name of the optional token claim that contains the device id",
 		kind: required(func(c *Config) *string { return &c.Issuer.DeviceClaim }, "a claim name"), byDefault: auth.DefaultDeviceClaim,
 		usedBy: gateways, safer: service.Given, failsSafely: true, feature: "issuer",
 	}, {
-		Name: "issuer-client-id", Scope: Service, Doc: "The web app's client id at the issuer. If empty, it is issuer-audience",
+		Name: "issuer-client-id", Scope: Service, Doc: "Client id of the web app at the identity provider. The default is the value of issuer-audience",
 		kind:   text(func(c *Config) *string { return &c.Web.ClientID }, "a string"),
 		usedBy: gateways, safer: service.Given, failsSafely: true, feature: "issuer", triesFeature: true,
 	}, {
-		Name: "issuer-client-secret-file", Scope: ServiceFile, Doc: "The web app's client secret, for a provider that wants one. It never reaches the browser. Read at start",
+		Name: "issuer-client-secret-file", Scope: ServiceFile, Doc: "File with the web app's client secret, if the identity provider requires one. The secret is never sent to the browser. The file is read at startup",
 		kind: file(func(c *Config) *string { return &c.Web.ClientSecretFile }), content: checkClientSecret,
 		usedBy: gateways, safer: service.Given, feature: "issuer",
 		needed: by(gateways, "issuer-client-secret-file", when{Setting: "issuer"}, when{Setting: "web-app", IsNot: "false"}),
 	}, {
-		Name: "issuer-login-parameters", Scope: Service, Doc: "Further parameters of the web app's authorization request, such as scope=openid+chat&audience=rookery",
-		kind:   text(func(c *Config) *string { return &c.Web.LoginParameters }, "a URL's query"),
+		Name: "issuer-login-parameters", Scope: Service, Doc: "Additional parameters for the web app's authorization request, such as scope=openid+chat&audience=rookery",
+		kind:   text(func(c *Config) *string { return &c.Web.LoginParameters }, "a URL query string"),
 		usedBy: gateways, safer: service.Given, failsSafely: true, feature: "issuer",
 	}, {
 		Name: "directory", Scope: Service, Doc: "Let every user search all accounts by name (see docs/reference/contacts.md)",
@@ -87,10 +87,10 @@ func accountRows() []Setting {
 		kind: scalar(func(c *Config) *time.Duration { return &c.InviteLife }, within(duration(), time.Minute, control.InviteLifeMax)), byDefault: control.InviteLife, zero: isRefused,
 		usedBy: allNodes, safer: service.Smaller,
 	}, {
-		Name: "password-workers", Scope: Machine, Doc: "Concurrent password hashes, each using 7 MiB and a core. A worker pauses after a wrong password, and for 75% of the time in a flood",
+		Name: "password-workers", Scope: Machine, Doc: "Maximum number of passwords that are hashed concurrently. Each worker uses 7 MiB and one core. A worker pauses after a wrong password. During a flood of login attempts, a worker pauses for 75% of the time",
 		kind: scalar(func(c *Config) *int { return &c.PasswordWorkers }, within(number[int](), 1, 1024)), byDefault: auth.PasswordWorkers, zero: isRefused,
 	}, {
-		Name: "rate-login", Scope: Service, Doc: "Registrations and logins per IP address and per user",
+		Name: "rate-login", Scope: Service, Doc: "Rate limit for registrations and logins, applied per IP address and per user",
 		kind: rate(func(c *Config) *session.Rate { return &c.Login }), byDefault: session.Rate{PerSecond: auth.AccountsPerSecond, Burst: auth.AccountsBurst}, zero: isRefused,
 		usedBy: gateways, safer: service.Smaller,
 	}}
@@ -131,7 +131,7 @@ func (c Config) checkAccounts(check func(ok bool, settings, problem string, args
 	check(modes[c.RegistrationMode()], "registration", "%q is none of open, invite, closed, webhook", c.Registration)
 
 	asked := c.Registration == "webhook"
-	check(!asked || c.Webhook.URL != "", "registration,registration-webhook", "a URL to ask is needed when registration is webhook")
+	check(!asked || c.Webhook.URL != "", "registration,registration-webhook", "a webhook URL is needed when registration is webhook")
 	check(!asked || c.Webhook.SecretFile != "", "registration,registration-webhook-secret-file", "a file with a secret is needed when registration is webhook")
 	check(asked || c.Webhook == Webhook{}, "registration,registration-webhook,registration-webhook-secret-file", "a webhook is configured, but registration is %s; set it to webhook, which `rookery ctl setting` can override", c.RegistrationMode())
 
@@ -144,7 +144,7 @@ func (c Config) checkAccounts(check func(ok bool, settings, problem string, args
 		return
 	}
 	check(i.Name != OwnIssuer, "issuer", "%q is the issuer of Rookery's own tokens", OwnIssuer)
-	check(c.RegistrationMode() == "open", "registration,issuer", "%s has no meaning with an external issuer: accounts are created on first use", c.Registration)
+	check(c.RegistrationMode() == "open", "registration,issuer", "%s cannot be used with an external issuer: accounts are created on first use", c.Registration)
 	check(i.Keys != "", "issuer,issuer-keys", "a file or URL is needed when issuer is set")
 	if keyset.IsURL(i.Keys) {
 		_, err := callout.Parse(i.Keys)
@@ -175,7 +175,7 @@ func checkCallout(url string) error {
 
 func isNoFile(keys string) error {
 	if !strings.Contains(keys, "://") {
-		return errors.New("a file stays on each machine; give a URL, or restart each node with its file")
+		return errors.New("a file cannot be set for the whole cluster; give a URL, or restart each node with its own file")
 	}
 	return nil
 }

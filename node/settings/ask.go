@@ -114,9 +114,9 @@ func (e *Effective) Check(isReload bool) error {
 	text, isRunning := datadir.Announcement(e.Config.Data)
 	if isReload && !isRunning {
 		if _, err := os.ReadDir(e.Config.Data); err != nil && !errors.Is(err, os.ErrNotExist) {
-			return fmt.Errorf("data: cannot see whether a node runs: %w; run this command as the node's user", err)
+			return fmt.Errorf("data: cannot determine whether a node is running: %w; run this command as the node's user", err)
 		}
-		return fmt.Errorf("data: no node runs in %s; if you have changed data, stop the node to move its data", e.Config.Data)
+		return fmt.Errorf("data: no node runs in %s; if you have changed the data setting, stop the node and move its data", e.Config.Data)
 	}
 
 	var at contact
@@ -127,7 +127,7 @@ func (e *Effective) Check(isReload bool) error {
 
 	conn, err := net.Dial("unix", at.Socket)
 	if err != nil { // as from another container
-		e.Warnings = append(e.Warnings, fmt.Sprintf("cannot ask the running node, so changed addresses are not tried: %v", err))
+		e.Warnings = append(e.Warnings, fmt.Sprintf("cannot ask the running node, so changed addresses are not tested: %v", err))
 		return cmp.Or(e.faults, e.NodeConfig().CheckStart())
 	}
 	defer conn.Close()

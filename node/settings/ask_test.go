@@ -95,10 +95,10 @@ func TestOnlyTheNodeJudgesAReload(t *testing.T) {
 
 	for _, row := range []struct{ text, asked, atHangup string }{
 		{"data: " + data + "\nheartbeat: 90m", "<nil>", "<nil>"},
-		{"data: " + data + "\nheartbeat: 3h", "do not ascend", "do not ascend"},
+		{"data: " + data + "\nheartbeat: 3h", "must be in ascending order", "must be in ascending order"},
 		{"dta: " + data, "did you mean data", "did you mean data"},
 		{"data: " + data + "/other\ngossip: 192.0.2.1:7946", "no node runs", "does not use"},
-		{"data: " + file, "cannot see whether", "does not use"},
+		{"data: " + file, "cannot determine whether", "does not use"},
 	} {
 		write(row.text)
 		asker, _ := LoadPartly([]string{"--config", file}, nil)

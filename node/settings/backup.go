@@ -15,28 +15,28 @@ import (
 
 func backupRows() []Setting {
 	return []Setting{{
-		Name: "backup-to", Scope: Service, Doc: "Where scheduled backups go, each in a folder of its own (see docs/operators/backup.md). By default, there are none",
+		Name: "backup-to", Scope: Service, Doc: "Destination of scheduled backups. Each backup is written to a separate subdirectory (see docs/operators/backup.md). If empty, no backups are scheduled",
 		kind: respelled(text(func(c *Config) *string { return &c.Backup.To }, "a directory or s3://bucket/prefix"), withoutBackupCredentials), check: checkLocation, checkShared: isAbsolute,
 		usedBy: dataNodes, safer: service.Given, failsSafely: true, isOffInDrill: true, isComparedApart: true, try: tryBackups,
 	}, {
-		Name: "backup-every", Scope: Service, Doc: "Time between the starts of two scheduled backups",
+		Name: "backup-every", Scope: Service, Doc: "Interval between scheduled backups, measured from the start of one to the start of the next",
 		kind: scalar(func(c *Config) *time.Duration { return &c.Backup.Every }, least(duration(), time.Second)), byDefault: limits.BackupEvery, zero: isDefault, isStrict: true,
 		usedBy: dataNodes, safer: service.Larger, deletes: true, failsSafely: true, feature: "backup-to",
 	}, {
-		Name: "backup-keep", Scope: Service, Doc: "Number of scheduled backups to keep. Older ones are deleted after each success",
+		Name: "backup-keep", Scope: Service, Doc: "Number of scheduled backups to keep. Older backups are deleted after each successful backup",
 		kind: scalar(func(c *Config) *int { return &c.Backup.Keep }, within(number[int](), 1, MaxBackupKeep)), byDefault: limits.BackupKeep, zero: isDefault, isStrict: true,
 		usedBy: dataNodes, safer: service.Larger, deletes: true, failsSafely: true, feature: "backup-to",
 	}, {
-		Name: "backup-key-file", Scope: ServiceFile, Doc: "Key that encrypts scheduled backups: a line of at least 16 characters. Read at start",
+		Name: "backup-key-file", Scope: ServiceFile, Doc: "File with the key that encrypts scheduled backups. The key is one line of at least 16 characters. The file is read at startup",
 		kind: file(func(c *Config) *string { return &c.Backup.KeyFile }), content: checkBackupKey,
 		usedBy: dataNodes, safer: service.Given, feature: "backup-to", inherited: alone, isComparedApart: true,
 		needed: by(dataNodes, "backup-to", when{Setting: "backup-key-file"}),
 	}, {
-		Name: "backup-s3-endpoint", Scope: Service, Doc: "Address of the S3 service for backups, without the bucket. By default, all media-s3 settings apply",
+		Name: "backup-s3-endpoint", Scope: Service, Doc: "URL of the S3 service for backups, without the bucket name. If empty, backups use all the media-s3 settings",
 		kind:   respelled(endpoint(func(c *Config) *string { return &c.Backup.S3.Endpoint }, "an http:// or https:// URL", "http", "https"), withoutBackupCredentials),
 		usedBy: dataNodes, safer: service.Given, failsSafely: true, feature: "backup-to", triesFeature: true,
 	}, {
-		Name: "backup-s3-region", Scope: Service, Doc: "Region of the bucket for backups",
+		Name: "backup-s3-region", Scope: Service, Doc: "Region of the backup bucket",
 		kind: required(func(c *Config) *string { return &c.Backup.S3.Region }, "a name"), byDefault: defaultS3Region, zero: isDefault,
 		usedBy: dataNodes, safer: service.Given, failsSafely: true, feature: "backup-s3-endpoint", triesFeature: true,
 	}, {
@@ -44,12 +44,12 @@ func backupRows() []Setting {
 		kind: choice(func(c *Config) *string { return &c.Backup.S3.Style }, "auto", "path", "host"), byDefault: "auto", zero: isDefault,
 		usedBy: dataNodes, safer: service.Given, failsSafely: true, feature: "backup-s3-endpoint", triesFeature: true,
 	}, {
-		Name: "backup-s3-access-key-file", Scope: ServiceFile, Doc: "Access key id for the bucket for backups. Read at start",
+		Name: "backup-s3-access-key-file", Scope: ServiceFile, Doc: "File with the access key id for the backup bucket. The file is read at startup",
 		kind: file(func(c *Config) *string { return &c.Backup.S3.AccessKeyFile }), content: checkCredential,
 		feature: "backup-s3-endpoint",
 		needed:  by(dataNodes, "backup-to", when{Setting: "backup-to", Has: `"s3://`}, when{Setting: "backup-s3-endpoint"}),
 	}, {
-		Name: "backup-s3-secret-file", Scope: ServiceFile, Doc: "Secret access key for the bucket for backups. Read at start",
+		Name: "backup-s3-secret-file", Scope: ServiceFile, Doc: "File with the secret access key for the backup bucket. The file is read at startup",
 		kind: file(func(c *Config) *string { return &c.Backup.S3.SecretFile }), content: checkCredential,
 		feature: "backup-s3-endpoint",
 		needed:  by(dataNodes, "backup-to", when{Setting: "backup-to", Has: `"s3://`}, when{Setting: "backup-s3-endpoint"}),

@@ -17,13 +17,13 @@ import (
 
 func bootstrapRows() []Setting {
 	return []Setting{{
-		Name: "bootstrap-expect", Scope: Machine, Doc: "Number of empty data nodes that together create a cluster if join leads to none. Use more than half of all data nodes (see docs/operators/bootstrap.md). 0 turns this off",
+		Name: "bootstrap-expect", Scope: Machine, Doc: "Number of empty data nodes that must find each other before they create a new cluster. They create one only if no cluster exists at the join addresses. Set it to more than half of all data nodes (see docs/operators/bootstrap.md). 0 disables automatic bootstrapping",
 		kind: scalar(func(c *Config) *int { return &c.Bootstrap.Expect }, within(number[int](), 0, limits.Seeds)), isStrict: true,
 	}, {
-		Name: "node-name", Scope: Machine, Doc: "Stable name of this machine or pod. A node with an empty data directory replaces the dead member of that name. With bootstrap-expect, the default is derived from the host name and gossip address",
+		Name: "node-name", Scope: Machine, Doc: "Stable name of this machine or pod. A node that starts with an empty data directory replaces the dead member that has the same name. If bootstrap-expect is set, the default is derived from the host name and the gossip address",
 		kind: text(func(c *Config) *string { return &c.Bootstrap.NodeName }, "up to 64 bytes"),
 	}, {
-		Name: "remove-gateways-after", Scope: Service, Doc: "Downtime after which a node without the data role is removed. It is admitted again if it returns. 0 means never",
+		Name: "remove-gateways-after", Scope: Service, Doc: "How long a gateway-only node may be down before it is removed from the cluster. A removed gateway can rejoin when it comes back. 0 means never",
 		kind: scalar(func(c *Config) *time.Duration { return &c.Bootstrap.RemoveGatewaysAfter }, least(duration(), 0)), byDefault: 10 * time.Minute, zero: isOff,
 		usedBy: dataNodes, safer: service.Larger, failsSafely: true,
 	}}
@@ -45,7 +45,7 @@ type BootstrapConfig struct {
 
 func (b BootstrapConfig) check(p ClusterConfig, check func(ok bool, settings, problem string, args ...any)) {
 	check(b.Expect <= 1 || len(p.Join) > 0, "bootstrap-expect,join", "set join to the gossip addresses of the data nodes, or to a DNS name that lists them")
-	check(b.Expect == 0 || !p.ownCA, "bootstrap-expect", "a cluster with init-cluster and join tokens has its first node already; use cluster-secret-file instead")
+	check(b.Expect == 0 || !p.ownCA, "bootstrap-expect", "cannot be used in a cluster with init-cluster and join tokens, which already has a first node; use cluster-secret-file instead")
 	check(len(b.NodeName) <= control.MaxName && utf8.ValidString(b.NodeName), "node-name", "must be UTF-8 of at most %d bytes", control.MaxName)
 }
 

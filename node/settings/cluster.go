@@ -81,7 +81,7 @@ func (p ClusterConfig) check(check func(ok bool, settings, problem string, args 
 		}
 	}
 	check(tls == 0 || tls == 3, "node-cert,node-key,node-ca", "set all three or none")
-	check(p.SecretFile == "" || tls == 0 && p.Key == "", "cluster-secret-file,cluster-key,node-cert,node-key,node-ca", "the secret replaces the other four; set either it or them")
+	check(p.SecretFile == "" || tls == 0 && p.Key == "", "cluster-secret-file,cluster-key,node-cert,node-key,node-ca", "the secret replaces the other four settings; set either the secret or those settings")
 	safe := tls == 3 && p.Key != "" || p.SecretFile != "" || p.ownCA
 	for _, a := range []struct{ setting, address string }{{"gossip", p.Gossip}, {"peer", p.Peer}} {
 		p.checkBind(check, a.setting, a.address, safe)
@@ -90,7 +90,7 @@ func (p ClusterConfig) check(check func(ok bool, settings, problem string, args 
 	check(p.Gossip == "" || p.Gossip != p.Peer || port == "0", "gossip,peer", "both are %s, but each needs its own TCP port", p.Gossip)
 	if p.Gossip == "" && !p.ownCA {
 		beyond := slices.ContainsFunc(p.Join, func(a string) bool { return !agent.IsLoopback(a) })
-		check(!beyond, "gossip,join", "to join a node on another machine, set gossip to an address of this machine that it can reach")
+		check(!beyond, "gossip,join", "to join a node on another machine, set gossip to an address of this machine that the other node can reach")
 	}
 	if p.Advertise != "" {
 		host, port := agent.SplitHost(p.Advertise)
@@ -155,34 +155,34 @@ func ReadKey(file string) ([]byte, error) {
 func clusterRows() []Setting {
 	place := func(c *Config) *ClusterConfig { return &c.Place }
 	return []Setting{{
-		Name: "gossip", Scope: Machine, Doc: "UDP and TCP address for cluster discovery. Beyond loopback it requires credentials (see docs/operators/certificates.md). If empty, a node with join or peer picks a free loopback port; any other node runs alone",
+		Name: "gossip", Scope: Machine, Doc: "UDP and TCP address for cluster discovery. An address other than loopback requires cluster credentials (see docs/operators/certificates.md). If gossip is empty but join or peer is set, the node picks a free loopback port. If all three are empty, the node runs standalone",
 		kind: address(func(c *Config) *string { return &place(c).Gossip }, "an IP:port such as 127.0.0.1:7946", isEmpty),
 	}, {
-		Name: "peer", Scope: Machine, Doc: "Address for links between nodes. If empty, the port after gossip's in a cluster made with init-cluster and join-token, and otherwise a free port on the gossip host",
+		Name: "peer", Scope: Machine, Doc: "Address for connections between nodes. In a cluster that uses join tokens, the default is the gossip port plus one. In other clusters, the default is a free port on the gossip host",
 		kind: address(func(c *Config) *string { return &place(c).Peer }, "an IP:port such as 127.0.0.1:7947", isEmpty),
 	}, {
-		Name: "advertise", Scope: Machine, Doc: "Host at which other nodes reach gossip and peer. If empty, the host in those addresses",
+		Name: "advertise", Scope: Machine, Doc: "Host that other nodes use to reach this node's gossip and peer ports. The default is the host in the gossip and peer addresses",
 		kind: text(func(c *Config) *string { return &place(c).Advertise }, "a host"),
 	}, {
-		Name: "join", Scope: Machine, Doc: "Gossip addresses of the cluster to join. They may include this node's own. With this set, the node creates a cluster only with bootstrap-expect",
+		Name: "join", Scope: Machine, Doc: "Gossip addresses of the cluster to join. The list may include this node's own address. When join is set, the node never creates a new cluster, unless bootstrap-expect is also set",
 		kind: list(func(c *Config) *[]string { return &place(c).Join }, hostPort()),
 	}, {
-		Name: "roles", Scope: Machine, Doc: "A data node stores users and messages; a gateway accepts clients",
+		Name: "roles", Scope: Machine, Doc: "Roles of this node. A data node stores users and messages. A gateway accepts client connections",
 		kind: list(func(c *Config) *[]string { return &place(c).Roles }, word("a list of data, gateway", control.RoleData, control.RoleGateway)), byDefault: []string{control.RoleData, control.RoleGateway},
 	}, {
-		Name: "zone", Scope: Machine, Doc: "Failure domain, such as a rack. Replicas are spread across zones",
+		Name: "zone", Scope: Machine, Doc: "Failure domain of this node, such as a rack. Replicas are spread across zones",
 		kind: text(func(c *Config) *string { return &place(c).Zone }, "up to 64 bytes"),
 	}, {
-		Name: "standby", Scope: Machine, Doc: "Keep replicas and vote, but hand leadership to another replica whenever one can take it. For a data node in a far region (see docs/operators/regions.md)",
+		Name: "standby", Scope: Machine, Doc: "Make this node a standby, which stores replicas and votes, but transfers leadership to another replica whenever possible. Use it for a data node in a distant region (see docs/operators/regions.md)",
 		kind: boolean(func(c *Config) *bool { return &place(c).Standby }),
 	}, {
-		Name: "cluster-secret-file", Scope: Machine, Doc: "Secret shared by all nodes, from which each derives the gossip key and its certificate. At least 32 random characters, as from openssl rand -base64 32",
+		Name: "cluster-secret-file", Scope: Machine, Doc: "File with a secret that all nodes share. Each node derives the gossip key and its own certificate from the secret. Use at least 32 random characters, such as the output of openssl rand -base64 32",
 		kind: file(func(c *Config) *string { return &place(c).SecretFile }),
 	}, {
-		Name: "cluster-key", Scope: Machine, Doc: "Gossip encryption key shared by all nodes: 32 bytes in base64, from rookery tls init",
+		Name: "cluster-key", Scope: Machine, Doc: "File with the gossip encryption key that all nodes share. The key is 32 bytes in base64, and is generated by rookery tls init",
 		kind: file(func(c *Config) *string { return &place(c).Key }),
 	}, {
-		Name: "node-cert", Scope: Machine, Doc: "This node's PEM certificate, from rookery tls node. If empty, the files in the data directory's tls folder are used",
+		Name: "node-cert", Scope: Machine, Doc: "This node's certificate (PEM), as generated by rookery tls node. If empty, the node uses the files in the tls subdirectory of its data directory",
 		kind: file(func(c *Config) *string { return &place(c).Cert }),
 	}, {
 		Name: "node-key", Scope: Machine, Doc: "Private key for node-cert",
@@ -191,7 +191,7 @@ func clusterRows() []Setting {
 		Name: "node-ca", Scope: Machine, Doc: "The cluster's CA certificate",
 		kind: file(func(c *Config) *string { return &place(c).CA }),
 	}, {
-		Name: "replace-after", Scope: Service, Doc: "Downtime after which a node's replicas move to other nodes, if there are enough. 0 means never",
+		Name: "replace-after", Scope: Service, Doc: "How long a node may be down before its replicas are moved to other nodes. Replicas move only if enough other nodes exist. 0 means never",
 		kind: scalar(func(c *Config) *time.Duration { return &place(c).ReplaceAfter }, least(duration(), 0)), byDefault: limits.ReplaceAfter, zero: isOff,
 		usedBy: dataNodes, safer: service.Larger, failsSafely: true,
 	}}

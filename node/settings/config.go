@@ -245,7 +245,7 @@ func (c Config) validate(errs ...error) error {
 	check(c.InviteLife <= control.InviteLifeMax, "invite-life", "%v is above %v", c.InviteLife, control.InviteLifeMax)
 	s := c.Session
 	heartbeats := s.HeartbeatMin <= s.Heartbeat && s.Heartbeat <= s.HeartbeatMax
-	check(heartbeats, "heartbeat-min,heartbeat,heartbeat-max", "%v, %v, %v do not ascend", s.HeartbeatMin, s.Heartbeat, s.HeartbeatMax)
+	check(heartbeats, "heartbeat-min,heartbeat,heartbeat-max", "%v, %v, %v must be in ascending order", s.HeartbeatMin, s.Heartbeat, s.HeartbeatMax)
 	check(s.Limits.InFlightPerConversation <= s.Limits.InFlight, "in-flight-per-conversation,in-flight",
 		"the limit per conversation (%d) exceeds the total (%d)", s.Limits.InFlightPerConversation, s.Limits.InFlight)
 	if heartbeats { // otherwise that fault would be reported twice

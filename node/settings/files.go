@@ -17,7 +17,7 @@ import (
 // This file looks at the files that the settings name, any of which may be a pipe or on a mount that hangs.
 
 var (
-	errHangs = errors.New("gives no answer; its mount may hang")
+	errHangs = errors.New("cannot be read in time; its file system may be hung")
 	errPipe  = errors.New("can be read only once")
 )
 
@@ -61,7 +61,7 @@ func (p *fileProbe) tryOpen(file string) error {
 		case err != nil:
 			return err
 		case info.IsDir():
-			return fmt.Errorf("%s is a folder, not a file", file)
+			return fmt.Errorf("%s is a directory, not a file", file)
 		case !info.Mode().IsRegular():
 			return errPipe
 		}
@@ -104,7 +104,7 @@ func (c *Config) namedFiles() map[string]string {
 func (c *Config) logPipes() {
 	for setting, file := range c.namedFiles() {
 		if file != "" && errors.Is(c.files.tryOpen(file), errPipe) {
-			c.Log.Info("this file is a pipe, so the start waits for its writer", "setting", setting, "file", file)
+			c.Log.Info("this file is a pipe, so startup waits until another process writes to it", "setting", setting, "file", file)
 		}
 	}
 }
@@ -169,7 +169,7 @@ func ReadCredential(setting, path string) (string, error) {
 	}
 	key := plaintext.Trim(string(data))
 	if key == "" || strings.ContainsAny(key, "\r\n") {
-		return "", fmt.Errorf("%s: %s must hold the key alone, on one line", setting, path)
+		return "", fmt.Errorf("%s: %s must contain only the key, on one line", setting, path)
 	}
 	return key, nil
 }

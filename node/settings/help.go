@@ -12,11 +12,12 @@ var common = []string{
 	"data", "listen", "admin", "config", "tls-cert", "tls-key", "public-url", "cors-origin", "registration", "gossip", "join", "log-level",
 }
 
-const sourcesHelp = `Every flag is also an environment variable and a key in the --config file:
+const sourcesHelp = `Every flag can also be set as an environment variable or in the --config file:
 --drain-timeout 30s, ROOKERY_DRAIN_TIMEOUT=30s, drain-timeout: 30s.
 Flags override variables, and variables override the file. For a list, repeat
-the flag or use commas. A rate is per second/burst. Limits per IP address treat
-an IPv6 /64 as one address.
+the flag or separate the values with commas. A rate such as 256/1024 means 256
+per second, with bursts of up to 1024. Limits per IP address treat an IPv6 /64
+as one address.
 `
 
 // WriteHelp writes the help of a command that takes settings. intro holds the

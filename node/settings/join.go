@@ -14,10 +14,10 @@ import (
 
 func joiningRows() []Setting {
 	return []Setting{{
-		Name: "init-cluster", Scope: Machine, Doc: "Make this node the first of a cluster that others join with tokens, at this address. Gossip uses port 7946 or the given one, and peer the next. Needed at one start only (see docs/operators/cluster.md)",
+		Name: "init-cluster", Scope: Machine, Doc: "Create a cluster with this node as its first member, at the given IP address. Other nodes then join with tokens. Gossip uses port 7946 unless the address includes a port, and peer connections use the next port. The setting is needed only for the start that creates the cluster (see docs/operators/cluster.md)",
 		kind: text(func(c *Config) *string { return &c.Place.Init }, "an IP address such as 10.0.0.1"),
 	}, {
-		Name: "join-token", Scope: Machine, Doc: "Join a cluster with a token from rookery ctl join-token. Needed at the first start only, and never printed or logged",
+		Name: "join-token", Scope: Machine, Doc: "Token for joining a cluster, as printed by rookery ctl join-token. The token is needed only at the first start. The node never prints or logs it",
 		kind: hidden(func(c *Config) *string { return &c.Place.JoinToken }, "a token"),
 	}}
 }
@@ -111,7 +111,7 @@ func (p ClusterConfig) checkEnrollment(check func(ok bool, settings, problem str
 	if p.Init != "" {
 		_, err := initAddress(p.Init)
 		check(err == nil, "init-cluster", "give the IP address at which other nodes reach this machine, such as 10.0.0.1 or 10.0.0.1:7946")
-		check(p.JoinToken == "" && len(p.Join) == 0, "init-cluster,join-token,join", "only the first node has init-cluster, and it joins no other; to join, remove init-cluster")
+		check(p.JoinToken == "" && len(p.Join) == 0, "init-cluster,join-token,join", "init-cluster is only for the first node, which does not join another node; to join a cluster, remove init-cluster")
 		check(p.ownCA, "init-cluster", otherwise)
 	}
 	if p.JoinToken != "" {
@@ -122,7 +122,7 @@ func (p ClusterConfig) checkEnrollment(check func(ok bool, settings, problem str
 	check(!p.ownCA || p.Key == "", "cluster-key", "a cluster that was started with init-cluster distributes its own key")
 
 	// With other addresses, a member could be cut off by a firewall or NAT, or listen on another network.
-	const omitted = "this node last ran with --%[1]s %[2]s, and no longer remembers that. Give --%[1]s %[2]s at every start, " +
+	const omitted = "this node last ran with --%[1]s %[2]s, but that value is no longer stored in the data directory. Give --%[1]s %[2]s at every start, " +
 		"or put it into the configuration file. If the address has changed, give the new one"
 	check(p.omittedPeer == "", "peer", omitted, "peer", p.omittedPeer)
 	check(p.omittedAdvertise == "", "advertise", omitted, "advertise", p.omittedAdvertise)
@@ -143,11 +143,11 @@ func (c *Config) UseJoinToken(data *datadir.Dir) error {
 		return err
 	}
 	if !data.New() || data.Number() != 0 { // a gateway has no store, and stays New
-		return &Fault{[]string{"join-token"}, c.Data + " has been used without this token's cluster. To join it, start with an empty data directory; to run as before, leave the token out"}
+		return &Fault{[]string{"join-token"}, c.Data + " has already been used outside this token's cluster. To join the cluster, start with an empty data directory; to run as before, remove the token"}
 	}
 	if err := dir.Join(context.Background(), token, data.Node(), p.isDataNode(), p.addressesToRemember()); err != nil {
 		return fmt.Errorf("join-token: %w\nCheck that these addresses can be reached, or get a new token with `rookery ctl join-token`. "+
-			"If this node has lost its data directory, also `rookery ctl node remove` the old member", err)
+			"If this node has lost its data directory, also remove the old member with `rookery ctl node remove`", err)
 	}
 	c.Place = p.resolved(c.Data)
 	return nil

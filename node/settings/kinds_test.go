@@ -129,7 +129,7 @@ func TestValues(t *testing.T) {
 		{"listen", ":65536", `fault: ":65536": port 65536 is out of range`},
 		{"listen", "/run/rookery.sock", `fault: "/run/rookery.sock" is not an address such as 127.0.0.1:8080`},
 		{"admin", "/run/rookery.sock", "/run/rookery.sock"},
-		{"admin", "rookery.sock", `fault: "rookery.sock" is not an address such as 127.0.0.1:9090, or a path with a /`},
+		{"admin", "rookery.sock", `fault: "rookery.sock" is not an address such as 127.0.0.1:9090, or a socket path containing a /`},
 		{"public-url", "wss://a/v1/ws", "wss://a/v1/ws"},
 		{"public-url", "wss://a", "wss://a/v1/ws"},
 		{"public-url", "HTTPS://a:8443/", "wss://a:8443/v1/ws"},

@@ -12,49 +12,49 @@ import (
 func connectionRows() []Setting {
 	sessions := func(c *Config) *session.Config { return &c.Session }
 	return []Setting{{
-		Name: "max-connections", Scope: Machine, Doc: "Open connections, capped by the file descriptor limit. 0 means that cap",
+		Name: "max-connections", Scope: Machine, Doc: "Maximum number of open connections. The file descriptor limit caps this value. 0 means as many as the file descriptor limit allows",
 		kind: scalar(func(c *Config) *int { return &c.Connections }, least(number[int](), 0)),
 	}, {
-		Name: "unauthenticated-per-address", Scope: Machine, Doc: "Connections per IP address that have not sent hello yet. A new one replaces the oldest",
+		Name: "unauthenticated-per-address", Scope: Machine, Doc: "Maximum number of connections per IP address that have not yet sent a hello frame. At the limit, a new connection replaces the oldest one",
 		kind: scalar(func(c *Config) *int { return &c.Conns.Unauthenticated }, least(number[int](), 1)),
 	}, {
-		Name: "handshakes-per-address", Scope: Machine, Doc: "Concurrent WebSocket handshakes per IP address",
+		Name: "handshakes-per-address", Scope: Machine, Doc: "Maximum number of concurrent WebSocket handshakes per IP address",
 		kind: scalar(func(c *Config) *int { return &c.Conns.Handshakes }, least(number[int](), 1)),
 	}, {
-		Name: "failures-per-address", Scope: Machine, Doc: "Failed connections per IP address before each new one without a valid token in its header is delayed by 1s. A protocol violation counts as 4, a rejected request as 1/16. The count drains in 30s",
+		Name: "failures-per-address", Scope: Machine, Doc: "Number of failed connections after which an IP address is throttled. Each new connection from a throttled address is delayed by 1s, unless its request header has a valid token. A protocol violation counts as 4 failures, and a rejected request as 1/16 of a failure. The count decays to zero in 30s",
 		kind: scalar(func(c *Config) *int { return &c.Conns.FailedAttempts }, least(number[int](), 1)), formerName: "fruitless-per-address",
 	}, {
-		Name: "accept-rate", Scope: Machine, Doc: "New connections accepted per second while established clients are sending. The rest queue by subnet; subnets without a queue share an extra 25%. Unless you set it, the rate rises for clients with a valid token while the node has spare capacity",
+		Name: "accept-rate", Scope: Machine, Doc: "Maximum number of new connections accepted per second while connected clients are sending messages. Excess connections wait in one queue per subnet. Subnets that have no queued connections share an additional 25% of this rate. If you do not set accept-rate, the node raises the rate for clients with a valid token while it has spare capacity",
 		kind: scalar(func(c *Config) *int { return &c.Conns.AcceptRate }, least(number[int](), 1)), isLive: true, formerName: "newcomers",
 	}, {
-		Name: "handshake-timeout", Scope: Machine, Doc: "Time for a client to receive the handshake response",
+		Name: "handshake-timeout", Scope: Machine, Doc: "Time limit for a client to receive the handshake response",
 		kind: scalar(func(c *Config) *time.Duration { return &c.Conns.Handshake }, within(duration(), time.Second, time.Hour)),
 	}, {
-		Name: "hello-timeout", Scope: Machine, Doc: "Time from the handshake to a complete hello",
+		Name: "hello-timeout", Scope: Machine, Doc: "Time limit for a client to send a complete hello frame after the handshake",
 		kind: scalar(func(c *Config) *time.Duration { return &c.HelloTimeout }, within(duration(), time.Second, time.Hour)), byDefault: limits.HelloTimeout, zero: isRefused,
 	}, {
-		Name: "message-timeout", Scope: Machine, Doc: "Time from the first to the last byte of a client's message",
+		Name: "message-timeout", Scope: Machine, Doc: "Time limit for receiving one message from a client, from its first byte to its last",
 		kind: scalar(func(c *Config) *time.Duration { return &c.Conns.Partial }, within(duration(), time.Second, time.Hour)),
 	}, {
-		Name: "slow-consumer-timeout", Scope: Machine, Doc: "A client with over 256 KiB unread is closed (4001) if it reads less than 16 KiB in this time",
+		Name: "slow-consumer-timeout", Scope: Machine, Doc: "Time limit for slow clients. If a client has more than 256 KiB of unread output, it must read at least 16 KiB within this time. Otherwise its connection is closed with code 4001",
 		kind: scalar(func(c *Config) *time.Duration { return &c.Conns.Slow }, within(duration(), time.Second, time.Hour)),
 	}, {
-		Name: "unfinished-memory", Scope: Machine, Doc: "Total memory for partly received messages. Above it, the connections with the oldest ones are closed (1013)",
+		Name: "unfinished-memory", Scope: Machine, Doc: "Memory limit for all partly received messages. Above the limit, the connections with the oldest partial messages are closed with code 1013",
 		kind: scalar(func(c *Config) *int { return &c.Conns.Unfinished }, within(size[int](), 4<<20, 1<<30)),
 	}, {
-		Name: "unread-memory", Scope: Machine, Doc: "Total memory for output that clients have not read. Above it, the longest-waiting connections are closed (4001)",
+		Name: "unread-memory", Scope: Machine, Doc: "Memory limit for all output that clients have not yet read. Above the limit, the connections whose output has waited longest are closed with code 4001",
 		kind: scalar(func(c *Config) *int { return &c.Conns.Unread }, within(size[int](), 4<<20, 1<<30)),
 	}, {
-		Name: "heartbeat", Scope: Machine, Doc: "Heartbeat interval unless the client requests one. A client that is silent for two intervals is disconnected",
+		Name: "heartbeat", Scope: Machine, Doc: "Heartbeat interval for clients that do not request their own. A client that sends nothing for two intervals is disconnected",
 		kind: scalar(func(c *Config) *time.Duration { return &sessions(c).Heartbeat }, within(duration(), time.Second, day)),
 	}, {
-		Name: "heartbeat-min", Scope: Machine, Doc: "Shortest interval that a client may request",
+		Name: "heartbeat-min", Scope: Machine, Doc: "Shortest heartbeat interval that a client may request",
 		kind: scalar(func(c *Config) *time.Duration { return &sessions(c).HeartbeatMin }, within(duration(), time.Second, day)),
 	}, {
-		Name: "heartbeat-max", Scope: Machine, Doc: "Longest interval that a client may request",
+		Name: "heartbeat-max", Scope: Machine, Doc: "Longest heartbeat interval that a client may request",
 		kind: scalar(func(c *Config) *time.Duration { return &sessions(c).HeartbeatMax }, within(duration(), time.Second, day)),
 	}, {
-		Name: "drain-timeout", Scope: Machine, Doc: "Longest graceful shutdown: redirect clients, finish requests, close storage. 0 means 15s, and up to 30m if redirecting takes that long or the other nodes are full",
+		Name: "drain-timeout", Scope: Machine, Doc: "Time limit for a graceful shutdown, in which the node redirects clients, finishes requests and closes its storage. 0 means an automatic limit, which is normally 15s. The automatic limit extends to as much as 30m if redirecting clients takes longer or the other nodes are full",
 		kind: scalar(func(c *Config) *time.Duration { return &c.DrainTimeout }, least(duration(), 0)),
 	}}
 }
@@ -64,73 +64,73 @@ const day = 24 * time.Hour
 func rateRows() []Setting {
 	perDevice := func(c *Config) *session.Limits { return &c.Session.Limits }
 	return []Setting{{
-		Name: "rate-sends", Scope: Service, Doc: "Messages per device",
+		Name: "rate-sends", Scope: Service, Doc: "Rate limit for messages sent, per device",
 		kind:   rate(func(c *Config) *session.Rate { return &perDevice(c).Sends }),
 		usedBy: gateways, safer: service.Smaller,
 	}, {
-		Name: "rate-frames", Scope: Service, Doc: "Frames of any kind per device",
+		Name: "rate-frames", Scope: Service, Doc: "Rate limit for frames of any type, per device",
 		kind:   rate(func(c *Config) *session.Rate { return &perDevice(c).Frames }),
 		usedBy: gateways, safer: service.Smaller,
 	}, {
-		Name: "rate-hello", Scope: Service, Doc: "New sessions per device. Above it, hello gets rate_limited",
+		Name: "rate-hello", Scope: Service, Doc: "Rate limit for new sessions, per device. Above the limit, hello fails with rate_limited",
 		kind:   rate(func(c *Config) *session.Rate { return &perDevice(c).Hellos }),
 		usedBy: gateways, safer: service.Smaller,
 	}, {
-		Name: "rate-typing", Scope: Service, Doc: "Typing frames per device",
+		Name: "rate-typing", Scope: Service, Doc: "Rate limit for typing frames, per device",
 		kind:   rate(func(c *Config) *session.Rate { return &perDevice(c).Typing }),
 		usedBy: gateways, safer: service.Smaller,
 	}, {
-		Name: "rate-watch", Scope: Service, Doc: "Watch frames per device",
+		Name: "rate-watch", Scope: Service, Doc: "Rate limit for watch frames (presence subscriptions), per device",
 		kind:   rate(func(c *Config) *session.Rate { return &perDevice(c).Watch }),
 		usedBy: gateways, safer: service.Smaller,
 	}, {
-		Name: "rate-signals", Scope: Service, Doc: "Signals and drafts per device",
+		Name: "rate-signals", Scope: Service, Doc: "Rate limit for signals and drafts, per device",
 		kind:   rate(func(c *Config) *session.Rate { return &perDevice(c).Signals }),
 		usedBy: gateways, safer: service.Smaller,
 	}, {
-		Name: "rate-requests", Scope: Service, Doc: "Authenticated REST requests per device. Getting a token or changing a profile or block counts as 8",
+		Name: "rate-requests", Scope: Service, Doc: "Rate limit for authenticated REST requests, per device. A request that obtains a token, changes a profile or changes the block list counts as 8 requests",
 		kind: rate(func(c *Config) *session.Rate { return &c.Requests }), byDefault: session.Rate{PerSecond: api.RequestsPerSecond, Burst: api.RequestsBurst}, zero: isRefused,
 		usedBy: gateways, safer: service.Smaller,
 	}, {
-		Name: "rate-server", Scope: Service, Doc: "Requests to the server API per API key, on this node",
+		Name: "rate-server", Scope: Service, Doc: "Rate limit for server API requests, per API key. Each node counts separately",
 		kind: rate(func(c *Config) *session.Rate { return &c.ServerRequests }), byDefault: session.Rate{PerSecond: limits.ServerRate, Burst: limits.ServerBurst}, zero: isDefault,
 		usedBy: gateways, safer: service.Smaller,
 	}, {
-		Name: "concurrent-requests", Scope: Machine, Doc: "Concurrent REST requests, not counting long polls. Further ones get unavailable",
+		Name: "concurrent-requests", Scope: Machine, Doc: "Maximum number of concurrent REST requests, excluding long polls. Additional requests fail with the error unavailable",
 		kind: scalar(func(c *Config) *int { return &c.ConcurrentRequests }, least(number[int](), 1)), byDefault: api.Concurrent, zero: isRefused,
 	}, {
-		Name: "concurrent-polls", Scope: Machine, Doc: "Concurrent long polls",
+		Name: "concurrent-polls", Scope: Machine, Doc: "Maximum number of concurrent long polls",
 		kind: scalar(func(c *Config) *int { return &c.Polls }, least(number[int](), 1)), byDefault: limits.Parked, zero: isRefused,
 	}, {
-		Name: "concurrent-streams", Scope: Machine, Doc: "Concurrent server-sent event streams",
+		Name: "concurrent-streams", Scope: Machine, Doc: "Maximum number of concurrent server-sent event streams",
 		kind: scalar(func(c *Config) *int { return &c.Streams }, least(number[int](), 1)), byDefault: limits.Streams, zero: isRefused,
 	}, {
-		Name: "streams-per-address", Scope: Machine, Doc: "Concurrent server-sent event streams per IP address",
+		Name: "streams-per-address", Scope: Machine, Doc: "Maximum number of concurrent server-sent event streams per IP address",
 		kind: scalar(func(c *Config) *int { return &c.StreamsPerAddress }, least(number[int](), 1)), byDefault: limits.StreamsPerAddress, zero: isRefused,
 	}, {
-		Name: "in-flight", Scope: Machine, Doc: "Unanswered sends per connection. At the limit the server stops reading it",
+		Name: "in-flight", Scope: Machine, Doc: "Maximum number of sends per connection that are awaiting a response. At the limit, the server stops reading from the connection",
 		kind: scalar(func(c *Config) *int { return &perDevice(c).InFlight }, within(number[int](), 1, 65536)),
 	}, {
-		Name: "in-flight-per-conversation", Scope: Machine, Doc: "Unanswered sends per connection and conversation",
+		Name: "in-flight-per-conversation", Scope: Machine, Doc: "Maximum number of sends to one conversation that are awaiting a response, per connection",
 		kind: scalar(func(c *Config) *int { return &perDevice(c).InFlightPerConversation }, within(number[int](), 1, 65536)),
 	}, {
-		Name: "mailbox-entries", Scope: Service, Doc: "Entries per mailbox. Beyond it, those that one device has acked are dropped for the others; then sends get mailbox_full. One sender may use a quarter. Copies of the user's own sends have a second quota of this size. Large mailboxes load slowly",
+		Name: "mailbox-entries", Scope: Service, Doc: "Maximum number of entries in a user's mailbox. When the mailbox is full, the server drops entries that at least one of the user's devices has acknowledged. If the mailbox is still full, sends fail with mailbox_full. One sender may fill at most a quarter of a mailbox. Copies of the user's own messages have a separate quota of the same size. Large mailboxes are slow to load",
 		kind: scalar(func(c *Config) *int { return &c.MailboxEntries }, within(number[int](), 4, 1_000_000)), byDefault: limits.MailboxEntries,
 		usedBy: dataNodes, safer: service.Larger, deletes: true,
 	}, {
-		Name: "mailbox-size", Scope: Service, Doc: "Bytes per mailbox, with the same rules",
+		Name: "mailbox-size", Scope: Service, Doc: "Maximum size of a user's mailbox in bytes. The limit is enforced in the same way as mailbox-entries",
 		kind: scalar(func(c *Config) *int { return &c.MailboxBytes }, within(size[int](), 2<<20, 1<<30)), byDefault: limits.MailboxBytes,
 		usedBy: dataNodes, safer: service.Larger, deletes: true,
 	}, {
-		Name: "history-quota", Scope: Service, Doc: "Bytes of history in one user's direct chats, or in one group. Beyond it, each new message displaces as many old bytes. Chats in which the user has never written have a second quota of this size",
+		Name: "history-quota", Scope: Service, Doc: "Maximum size of the history of each group, and of each user's direct chats combined. At the quota, each new message displaces old messages of the same total size. Chats in which the user has never written have a separate quota of the same size",
 		kind: scalar(func(c *Config) *int64 { return &c.HistoryQuota }, historyQuota()), byDefault: int64(limits.NoHistoryQuota),
 		usedBy: dataNodes, safer: service.Larger, deletes: true,
 	}, {
-		Name: "group-members", Scope: Service, Doc: "Members per group. Lowering it removes nobody",
+		Name: "group-members", Scope: Service, Doc: "Maximum number of members in a group. Lowering the limit does not remove existing members",
 		kind: scalar(func(c *Config) *int { return &c.GroupMembers }, within(number[int](), 1, limits.GroupMembersMax)), byDefault: limits.GroupMembers, zero: isDefault, isStrict: true,
 		usedBy: allNodes, safer: service.Smaller,
 	}, {
-		Name: "group-deliveries", Scope: Service, Doc: "Deliveries per second and group, counted as messages times members. Further sends get rate_limited",
+		Name: "group-deliveries", Scope: Service, Doc: "Maximum number of deliveries per second in one group. Each message counts as one delivery per member. Above the limit, sends fail with rate_limited",
 		kind: scalar(func(c *Config) *int { return &c.GroupDeliveries }, least(number[int](), 1)), byDefault: limits.GroupDeliveries, zero: isDefault,
 		usedBy: dataNodes, safer: service.Smaller,
 	}}

@@ -116,7 +116,7 @@ func forDisplay(s Setting, c *Config) string {
 // readWhole refuses a URL that was copied from a display. It may be valid, and every call to it would fail.
 func (s Setting) readWhole(c *Config, texts []string) error {
 	if slices.ContainsFunc(texts, redact.IsHidden) {
-		return errors.New("a part of the URL is hidden; give the whole URL, which rookery config --show-secrets prints")
+		return errors.New("a part of the URL is hidden; give the complete URL, which rookery config --show-secrets prints")
 	}
 	return s.kind.read(c, texts)
 }

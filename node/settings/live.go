@@ -146,7 +146,7 @@ func (v *Live) Problem() *status.Problem {
 	}
 	return &status.Problem{
 		Kind: "setting", Cause: "it cannot apply a setting of the cluster (" + strings.Join(problems, "; ") + ")",
-		Next: "Restart it with what the setting needs, or run `rookery ctl setting unset " + slices.Min(slices.Collect(maps.Keys(byName))) + "`.",
+		Next: "Restart the node with the files or settings that this setting requires, or run `rookery ctl setting unset " + slices.Min(slices.Collect(maps.Keys(byName))) + "`.",
 	}
 }
 

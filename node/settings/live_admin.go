@@ -148,7 +148,7 @@ func (h Admin) change(r *http.Request) (any, error) {
 func (h Admin) checkWebhookFilters() error {
 	for _, filter := range []string{"webhook-users", "webhook-events"} {
 		if h.Cluster.View().Differs(filter, h.Live.Load().Stored) {
-			return fmt.Errorf("the nodes differ in %[1]s, so the URL could get events that are not meant for it; first run `rookery ctl setting set %[1]s VALUE`", filter)
+			return fmt.Errorf("the nodes have different values for %[1]s, so the URL could receive events that are not meant for it; first run `rookery ctl setting set %[1]s VALUE`", filter)
 		}
 	}
 	return nil
@@ -177,7 +177,7 @@ func (h Admin) readChange(r *http.Request) (name, value string, err error) {
 		return "", "", admin.WithStatus(http.StatusBadRequest, fmt.Errorf("%s: %w", typed, err))
 	}
 	if c.Stored.GetDrill() && len(service.Drill(service.Values{name: value})) > 0 {
-		return "", "", admin.WithStatus(http.StatusConflict, fmt.Errorf("%s: this cluster is a drill, which calls no other service", typed))
+		return "", "", admin.WithStatus(http.StatusConflict, fmt.Errorf("%s: this cluster is a drill (restored with --drill), so it never calls external services", typed))
 	}
 	return name, value, nil
 }

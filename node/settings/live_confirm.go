@@ -56,13 +56,13 @@ func (h Admin) endedCopies(name string, was, next *controlpb.Settings) (effects 
 		}
 		change := fmt.Sprintf("from %s to %s", h.describe(name, from), h.describe(name, to))
 		if from == to {
-			change = "only in its source, and it stays " + h.describe(name, to)
+			change = "only in its source, and the value stays " + h.describe(name, to)
 		}
 		nodes[change] = append(nodes[change], strconv.Itoa(int(c.Number)))
 	}
 
 	for _, change := range slices.Sorted(maps.Keys(nodes)) {
-		effects = append(effects, fmt.Sprintf("ending the inherited %s changes it on node %s %s", name, strings.Join(nodes[change], ", "), change))
+		effects = append(effects, fmt.Sprintf("removing the inherited %s changes it on node %s %s", name, strings.Join(nodes[change], ", "), change))
 	}
 	if kept := was.GetRemembered()[name]; kept != nil {
 		effects = append(effects, fmt.Sprintf("a new node no longer inherits %s %s", name, h.describe(name, kept.GetValue())))
@@ -76,7 +76,7 @@ func (h Admin) loweredLimits(name string, was, next *controlpb.Settings) (effect
 		from, to := h.limitUnder(was, limit), h.limitUnder(next, limit)
 		applies := limit == name || h.Cluster.View().Limit(limit, next) != "" // the end of backups deletes none
 		if applies && service.Safer(limit, from, to) {
-			effects = append(effects, fmt.Sprintf("lowering %s from %s to %s permanently deletes what is beyond that, on every node",
+			effects = append(effects, fmt.Sprintf("lowering %s from %s to %s permanently deletes the data that exceeds the new limit, on every node",
 				limit, h.display(limit, from), h.display(limit, to)))
 		}
 	}

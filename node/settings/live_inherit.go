@@ -100,7 +100,7 @@ func (v *Live) LackProblems() (found []status.Problem) {
 	for _, name := range slices.Sorted(maps.Keys(c.unusable)) {
 		found = append(found, status.Problem{
 			Kind:  "missing-file",
-			Cause: fmt.Sprintf("it has started without a file (%v), so the work that needs it waits or is left to other nodes", c.unusable[name]),
+			Cause: fmt.Sprintf("it has started without a file (%v), so work that needs the file is delayed or left to other nodes", c.unusable[name]),
 			Next:  "Repair the file, and restart the node.",
 		})
 	}
@@ -108,8 +108,8 @@ func (v *Live) LackProblems() (found []status.Problem) {
 		if c.problems[need.For] == "" && c.unusable[need.File] == nil {
 			found = append(found, status.Problem{
 				Kind:  "missing-file",
-				Cause: fmt.Sprintf("it lacks %v, so that work waits or is left to other nodes", need),
-				Next:  "Restart it with that setting, and the file that the service uses.",
+				Cause: fmt.Sprintf("it lacks %v, so work that needs the file is delayed or left to other nodes", need),
+				Next:  "Restart the node with that setting, and use the same file as the other nodes.",
 			})
 		}
 	}
@@ -123,22 +123,22 @@ func (c *InForce) serviceWarnings(own *Config) (found []settingWarning) {
 	}
 
 	if c.Stored.GetDrill() {
-		warn("drill", "it belongs to a drill, so it calls no webhook, sends no push notification and writes to no bucket or backup",
-			"For a real service, restore again without --drill.")
+		warn("drill", "it belongs to a drill (a test cluster), so it calls no webhook, sends no push notification and writes to no bucket or backup",
+			"For production use, restore again without --drill.")
 	} else if len(c.spare) > 0 && c.HasView {
-		warn("unused-file", "the service has no use for its "+strings.Join(c.spare, ", "), "Give it the settings that go with the file, or remove that.")
+		warn("unused-file", "no setting uses its "+strings.Join(c.spare, ", "), "Add the settings that use the file, or remove the file's setting.")
 	}
 
 	if makesBackups := c.Place.isDataNode() && c.Backup.To != "" && !c.Lacks.Stops("backup-to"); makesBackups && c.Backup.KeyFile == "" {
-		warn("backup-key", "its scheduled backups are not encrypted, and hold all messages and the keys that sign tokens", "Set backup-key-file.")
+		warn("backup-key", "its scheduled backups are not encrypted, and contain all messages and the token signing keys", "Set backup-key-file.")
 	}
 
 	if names := c.unstated(); len(names) > 0 {
-		next := fmt.Sprintf("To end one on every node, run `rookery ctl setting unset %s`, which shows the change and asks first.", names[0])
+		next := fmt.Sprintf("To remove an inherited value from every node, run `rookery ctl setting unset %s`, which shows the change and asks first.", names[0])
 		if c.liveField(names[0]) != nil {
-			next = fmt.Sprintf("Keep or change each as in `rookery ctl setting set %s VALUE`. %s", names[0], next)
+			next = fmt.Sprintf("Keep or change each value with a command such as `rookery ctl setting set %s VALUE`. %s", names[0], next)
 		}
-		warn("remembered", "it uses inherited values that no node states any longer: "+strings.Join(names, ", "), next)
+		warn("remembered", "it uses inherited values that are no longer in any node's configuration: "+strings.Join(names, ", "), next)
 	}
 
 	var raised []string
@@ -148,7 +148,7 @@ func (c *InForce) serviceWarnings(own *Config) (found []settingWarning) {
 		}
 	}
 	if len(raised) > 0 {
-		warn("limit", "it obeys the higher limits of the cluster ("+strings.Join(raised, "; ")+")",
+		warn("limit", "it uses the higher limits of the cluster ("+strings.Join(raised, "; ")+")",
 			"Lower a limit with `rookery ctl setting set SETTING VALUE`, which asks first, or remove the node's own value.")
 	}
 	return found

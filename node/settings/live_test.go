@@ -16,10 +16,10 @@ func TestOverlay(t *testing.T) {
 		problem, mode  string
 	}{
 		"closing a node that asks a webhook": {asking, "registration", `"closed"`, "", "closed"},
-		"no webhook to ask":                  {func(*Config) {}, "registration", `"webhook"`, "a URL to ask", "closed"},
+		"no webhook to ask":                  {func(*Config) {}, "registration", `"webhook"`, "a webhook URL is needed", "closed"},
 		"a data node asks nobody":            {func(c *Config) { c.Place.Roles = []string{"data"} }, "registration", `"webhook"`, "", "webhook"},
 		"a newer mode":                       {func(*Config) {}, "registration", `"email"`, "none of", "closed"},
-		"a newer setting":                    {func(*Config) {}, "colour", `"red"`, "cannot change it", "open"},
+		"a newer setting":                    {func(*Config) {}, "colour", `"red"`, "cannot change the setting", "open"},
 		"another type":                       {func(*Config) {}, "rate-sends", `5`, "cannot read", "open"},
 		"no secret":                          {func(*Config) {}, "webhook-url", `"https://example.org"`, "secret", "open"},
 	} {

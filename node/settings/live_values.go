@@ -142,7 +142,7 @@ func (c *Config) dropSpareFiles() (dropped []string) {
 // setField stores a value of the cluster in a result of liveField.
 func setField(field any, value string) error {
 	if field == nil {
-		return errors.New("this version cannot change it while it runs")
+		return errors.New("this version cannot change the setting without a restart")
 	}
 	to := reflect.ValueOf(field).Elem()
 	decoded := reflect.New(to.Type()) // not the field, whose list other configurations share

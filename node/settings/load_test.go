@@ -138,7 +138,7 @@ func TestFaults(t *testing.T) {
 		{"a file without an end", []string{"--config=/dev/zero"}, nil, "", []string{"/dev/zero: is larger than 256KiB"}},
 		{"what does not go together", []string{"--tls-cert=c"}, []string{"ROOKERY_HEARTBEAT_MIN=1m"}, "in-flight: 3", []string{
 			"--tls-cert, tls-key (default): set both or neither",
-			"ROOKERY_HEARTBEAT_MIN, heartbeat (default), heartbeat-max (default): 1m0s, 30s, 10m0s do not ascend",
+			"ROOKERY_HEARTBEAT_MIN, heartbeat (default), heartbeat-max (default): 1m0s, 30s, 10m0s must be in ascending order",
 			"in-flight-per-conversation (default), FILE:1: in-flight: the limit per conversation (64) exceeds the total (3)",
 			"--tls-cert: stat c: no such file or directory",
 		}},

@@ -37,8 +37,8 @@ func TestClientSecretNeedsALogin(t *testing.T) {
 func TestClientSecretFile(t *testing.T) {
 	for content, refusal := range map[string]string{
 		"\ufeffhush\r\n":                   "",
-		"\n":                               "alone, on one line",
-		"web\nhush\n":                      "alone, on one line",
+		"\n":                               "only the key, on one line",
+		"web\nhush\n":                      "only the key, on one line",
 		`{"web":{"client_secret":"hush"}}`: "the file is JSON",
 	} {
 		c := WebConfig{ClientSecretFile: filepath.Join(t.TempDir(), "secret")}

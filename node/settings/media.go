@@ -13,45 +13,45 @@ import (
 	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
-const styleDoc = "Where a request names the bucket: in the path, or in the host. With auto, it is the host for AWS, Google and Alibaba, and the path for others"
+const styleDoc = "S3 addressing style, which puts the bucket name either in the URL's path or in its host name. The value auto selects host for AWS, Google and Alibaba, and path for other providers"
 
 func mediaRows() []Setting {
 	return []Setting{{
-		Name: "media-size", Scope: Service, Doc: "Largest image, video or audio file",
+		Name: "media-size", Scope: Service, Doc: "Maximum size of an image, video or audio file",
 		kind: scalar(func(c *Config) *int64 { return &c.Media.MaxBytes }, within(size[int64](), 1, limits.MediaBytesMax)), byDefault: limits.MediaBytes, zero: isDefault, isStrict: true,
 		usedBy: allNodes, safer: service.Smaller,
 	}, {
-		Name: "media-document-size", Scope: Service, Doc: "Largest document",
+		Name: "media-document-size", Scope: Service, Doc: "Maximum size of a document",
 		kind: scalar(func(c *Config) *int64 { return &c.Media.DocumentMaxBytes }, within(size[int64](), 1, limits.MediaBytesMax)), byDefault: limits.MediaDocumentBytes, zero: isDefault, isStrict: true,
 		usedBy: allNodes, safer: service.Smaller,
 	}, {
-		Name: "media-quota", Scope: Service, Doc: "What one user may upload on one day (UTC)",
+		Name: "media-quota", Scope: Service, Doc: "Maximum total size of the files that one user may upload per day (UTC)",
 		kind: scalar(func(c *Config) *int64 { return &c.Media.Quota }, within(size[int64](), 1, 1<<50)), byDefault: int64(limits.MediaQuota), zero: isDefault,
 		usedBy: dataNodes, safer: service.Smaller,
 	}, {
-		Name: "vault-size", Scope: Service, Doc: "Total size of the media files that one user's vault may keep from expiring",
+		Name: "vault-size", Scope: Service, Doc: "Maximum total size of the media files that one user's vault (encrypted backup) refers to. These files do not expire",
 		kind: scalar(func(c *Config) *int64 { return &c.Media.VaultBytes }, within(size[int64](), 1, 1<<50)), byDefault: int64(limits.VaultBytes), zero: isDefault,
 		usedBy: gateways, safer: service.Smaller,
 	}, {
-		Name: "media-reserve", Scope: Machine, Doc: "Disk space that media leaves free for messages, in addition to disk-reserve",
+		Name: "media-reserve", Scope: Machine, Doc: "Disk space that media files must leave free for messages, in addition to disk-reserve",
 		kind: scalar(func(c *Config) *int64 { return &c.Media.Reserve }, within(size[int64](), 1<<20, 1<<50)), byDefault: int64(limits.MediaReserve), zero: isDefault,
 	}, {
-		Name: "media-public-url", Scope: Service, Doc: "Where signed links point, such as a CDN that forwards /v1/media/ to the nodes. By default, the host that the client asked",
+		Name: "media-public-url", Scope: Service, Doc: "Base URL of signed media links, such as a CDN that forwards /v1/media/ to the nodes. The default is the host to which the client sent its request",
 		kind:   endpoint(func(c *Config) *string { return &c.Media.PublicURL }, "an http:// or https:// URL", "http", "https"),
 		usedBy: gateways, safer: service.Given, failsSafely: true,
 	}, {
-		Name: "media-sweep-every", Scope: Machine, Doc: "Interval at which a node deletes unused media files, and repairs missing and damaged ones",
+		Name: "media-sweep-every", Scope: Machine, Doc: "How often a node deletes unused media files and repairs missing or damaged files",
 		kind: scalar(func(c *Config) *time.Duration { return &c.Media.SweepEvery }, least(duration(), time.Second)), byDefault: limits.MediaSweepEvery, zero: isDefault,
 	}, {
-		Name: "media-store", Scope: Service, Doc: "Bucket that keeps the media files. By default, they are in the data directory",
+		Name: "media-store", Scope: Service, Doc: "S3 bucket in which media files are stored. By default, media files are stored in the data directory",
 		kind: respelled(text(func(c *Config) *string { return &c.Media.S3.URL }, "s3://bucket/prefix"), withoutCredentials), check: checkBucketURL,
 		usedBy: allNodes, safer: service.Given, failsSafely: true, isOffInDrill: true, try: tryBucket,
 	}, {
-		Name: "media-s3-endpoint", Scope: Service, Doc: "Address of the S3 service, without the bucket",
+		Name: "media-s3-endpoint", Scope: Service, Doc: "URL of the S3 service for media files, without the bucket name",
 		kind:   respelled(endpoint(func(c *Config) *string { return &c.Media.S3.Endpoint }, "an http:// or https:// URL", "http", "https"), withoutCredentials),
 		usedBy: allNodes, safer: service.Given, failsSafely: true, feature: "media-store", triesFeature: true,
 	}, {
-		Name: "media-s3-region", Scope: Service, Doc: "Region of the bucket",
+		Name: "media-s3-region", Scope: Service, Doc: "Region of the media bucket",
 		kind: required(func(c *Config) *string { return &c.Media.S3.Region }, "a name"), byDefault: defaultS3Region, zero: isDefault,
 		usedBy: allNodes, safer: service.Given, failsSafely: true, feature: "media-store", triesFeature: true,
 	}, {
@@ -59,12 +59,12 @@ func mediaRows() []Setting {
 		kind: choice(func(c *Config) *string { return &c.Media.S3.Style }, "auto", "path", "host"), byDefault: "auto", zero: isDefault,
 		usedBy: allNodes, safer: service.Given, failsSafely: true, feature: "media-store", triesFeature: true,
 	}, {
-		Name: "media-s3-access-key-file", Scope: ServiceFile, Doc: "Access key id for the bucket. Read at start",
+		Name: "media-s3-access-key-file", Scope: ServiceFile, Doc: "File with the access key id for the media bucket. The file is read at startup",
 		kind: file(func(c *Config) *string { return &c.Media.S3.AccessKeyFile }), content: checkCredential,
 		feature: "media-store",
 		needed:  by(allNodes, "media-store"),
 	}, {
-		Name: "media-s3-secret-file", Scope: ServiceFile, Doc: "Secret access key for the bucket. Read at start",
+		Name: "media-s3-secret-file", Scope: ServiceFile, Doc: "File with the secret access key for the media bucket. The file is read at startup",
 		kind: file(func(c *Config) *string { return &c.Media.S3.SecretFile }), content: checkCredential,
 		feature: "media-store",
 		needed:  by(allNodes, "media-store"),

@@ -91,7 +91,7 @@ func sentence(s Setting) string {
 		text += "; default " + d
 	}
 	if s.Scope == Service {
-		text += ". A node without it uses its cluster's"
+		text += ". If unset, the node inherits the cluster's value"
 	}
 	return text + "."
 }

@@ -21,19 +21,19 @@ import (
 func pushRows() []Setting {
 	push := func(c *Config) *PushConfig { return &c.Push }
 	return []Setting{{
-		Name: "push-delay", Scope: Service, Doc: "How long a connected device has to ack a message before it gets a push notification",
+		Name: "push-delay", Scope: Service, Doc: "How long the server waits for a connected device to acknowledge a message before it sends a push notification",
 		kind: scalar(func(c *Config) *time.Duration { return &c.PushDelay }, within(duration(), time.Millisecond, time.Minute)), byDefault: limits.PushDelay,
 		usedBy: dataNodes, safer: service.Smaller,
 	}, {
-		Name: "push-allow-networks", Scope: Service, Doc: "Private networks that Web Push endpoints may be in, over http as well. Any user can make the node post to any port there (see docs/operators/push.md)",
+		Name: "push-allow-networks", Scope: Service, Doc: "Private networks in which Web Push endpoints are allowed. Endpoints in these networks may also use plain http. Any user can then make the node send POST requests to any port in these networks (see docs/operators/push.md)",
 		kind:   list(func(c *Config) *[]netip.Prefix { return &push(c).AllowNetworks }, network()),
 		usedBy: allNodes, safer: service.Smaller, failsSafely: true,
 	}, {
-		Name: "push-contact", Scope: Service, Doc: "Where Web Push services can reach the operator. If empty, they are given Rookery's home page",
+		Name: "push-contact", Scope: Service, Doc: "Contact address of the operator, which is sent to Web Push services. The default is Rookery's home page",
 		kind: respelled(text(func(c *Config) *string { return &push(c).Contact }, "an email address or https URL"), withMailto), check: checkContact,
 		usedBy: dataNodes, safer: service.Given, failsSafely: true,
 	}, {
-		Name: "push-apns-key-file", Scope: ServiceFile, Doc: "The .p8 key that turns on APNs. Read at start",
+		Name: "push-apns-key-file", Scope: ServiceFile, Doc: "APNs key file (.p8). Setting it enables push notifications through APNs. The file is read at startup",
 		kind: file(func(c *Config) *string { return &push(c).APNsKeyFile }), content: checkAPNsKey,
 		usedBy: dataNodes, safer: service.Given, feature: "push-apns-key-id", inherited: alone,
 		needed: by(dataNodes, "push-apns-key-id"),
@@ -50,16 +50,16 @@ func pushRows() []Setting {
 		kind:   text(func(c *Config) *string { return &push(c).APNsTopic }, "a bundle id"),
 		usedBy: dataNodes, safer: service.Given, failsSafely: true, feature: "push-apns-key-id",
 	}, {
-		Name: "push-apns-url", Scope: Service, Doc: "Address of a relay or test server that replaces Apple's production and sandbox servers. http only on loopback",
+		Name: "push-apns-url", Scope: Service, Doc: "URL of a relay or test server to use instead of Apple's production and sandbox servers. Plain http is allowed only for loopback addresses",
 		kind: endpoint(func(c *Config) *string { return &push(c).APNsURL }, "an https or http URL", "https", "http"), check: checkVendorURL,
 		usedBy: dataNodes, safer: service.Given, failsSafely: true, feature: "push-apns-key-id",
 	}, {
-		Name: "push-fcm-credentials-file", Scope: ServiceFile, Doc: "JSON key of a Firebase service account, which turns on FCM. Read at start",
+		Name: "push-fcm-credentials-file", Scope: ServiceFile, Doc: "JSON key file of a Firebase service account. Setting it enables push notifications through FCM. The file is read at startup",
 		kind: file(func(c *Config) *string { return &push(c).FCMCredentialsFile }), content: checkFCMAccount,
 		usedBy: dataNodes, safer: service.Given, isOffInDrill: true,
 		needed: by(dataNodes, "push-fcm-credentials-file"),
 	}, {
-		Name: "push-fcm-url", Scope: Service, Doc: "Address of a relay or test server that replaces Google's. http only on loopback",
+		Name: "push-fcm-url", Scope: Service, Doc: "URL of a relay or test server to use instead of Google's FCM server. Plain http is allowed only for loopback addresses",
 		kind: endpoint(func(c *Config) *string { return &push(c).FCMURL }, "an https or http URL", "https", "http"), check: checkVendorURL,
 		usedBy: dataNodes, safer: service.Given, failsSafely: true, feature: "push-fcm-credentials-file", inherited: alone, isCheckedWhileOff: true,
 	}}

@@ -106,7 +106,7 @@ func (s startCheck) checkMembership() error {
 	p := s.own.Place
 	errs := []error{s.own.checkAllowedRoles()}
 	if token, err := enroll.ParseToken(p.JoinToken); err == nil && !enroll.In(s.own.Data).JoinedWith(token) {
-		errs = append(errs, errors.New("join-token: the node has not joined with this token; leave it out"))
+		errs = append(errs, errors.New("join-token: the node has not joined with this token; remove the setting"))
 	}
 	if s.self.Node == "" {
 		return errors.Join(errs...)
@@ -118,7 +118,7 @@ func (s startCheck) checkMembership() error {
 	}
 	errs = append(errs, p.addresses().CheckReachable(s.last().Place.addresses(), s.self, others))
 	if len(others) > 0 && s.running != nil && !bytes.Equal(s.running.clusterSecret, s.own.clusterSecret()) {
-		errs = append(errs, errors.New("cluster-secret-file, cluster-key: the running node has another secret, so it would lose the other nodes; stop all nodes to change it"))
+		errs = append(errs, errors.New("cluster-secret-file, cluster-key: the running node has another secret, so a restart would disconnect it from the other nodes; stop all nodes to change the secret"))
 	}
 	for _, role := range s.self.Roles {
 		isLast := !slices.ContainsFunc(others, func(m control.Member) bool { return m.Has(role) })

@@ -19,40 +19,40 @@ func storageRows() []Setting {
 		Name: "data", Scope: Machine, Doc: "Directory for all stored data",
 		kind: path(required(func(c *Config) *string { return &c.Data }, "a directory")),
 	}, {
-		Name: "shards", Scope: Service, Doc: "Number of shards of a new cluster. To change it later, restore a backup with --shards (see docs/reference/backups.md)",
+		Name: "shards", Scope: Service, Doc: "Number of shards in a new cluster. To change the number later, restore a backup with --shards (see docs/reference/backups.md)",
 		kind: scalar(func(c *Config) *uint32 { return &c.Shards }, within(number[uint32](), 1, MaxShards)), byDefault: 64, zero: isRefused, isStrict: true,
 	}, {
-		Name: "loops", Scope: Machine, Doc: "Number of event loops. 0 means one for every two cores and 256 MiB of memory, up to 8. How many of them own shards is fixed when the data directory is created (see docs/operators/capacity.md)",
+		Name: "loops", Scope: Machine, Doc: "Number of event loops. 0 means one loop for every two cores, but at most one per 256 MiB of memory and at most 8 in total. The number of loops that run shards is fixed when the data directory is created (see docs/operators/capacity.md)",
 		kind: scalar(func(c *Config) *int { return &c.Loops }, within(number[int](), 0, limits.Loops)), isStrict: true,
 	}, {
-		Name: "time-to-live", Scope: Service, Doc: "How long a message waits for delivery, and how long a device may stay offline",
+		Name: "time-to-live", Scope: Service, Doc: "How long an undelivered message stays queued. This is also how long a device may stay offline before it is unlinked",
 		kind: scalar(func(c *Config) *time.Duration { return &c.TimeToLive }, least(duration(), time.Millisecond)), byDefault: limits.TimeToLive, zero: isRefused,
 		usedBy: dataNodes, safer: service.Larger, deletes: true, failsSafely: true,
 	}, {
-		Name: "history", Scope: Service, Doc: "How long delivered messages are kept. The cluster stores it: it starts or grows once every data node has the value, and only rookery ctl setting set shortens it",
+		Name: "history", Scope: Service, Doc: "How long delivered messages are kept. The cluster stores this value. Node configuration can enable or lengthen history, which takes effect once every data node has the new value. Only rookery ctl setting set can shorten history",
 		kind: quoted(scalar(func(c *Config) *time.Duration { return &c.History }, historyLength())), isStrict: true,
 		usedBy: dataNodes, safer: service.Smaller, isComparedApart: true,
 	}, {
-		Name: "erase-within", Scope: Service, Doc: "How long acked messages and deleted accounts may stay on disk. A node that is in use erases them twice in this time",
+		Name: "erase-within", Scope: Service, Doc: "Maximum time that acknowledged messages and deleted accounts remain on disk. A node that is in use runs an erasure pass twice in this period",
 		kind: scalar(func(c *Config) *time.Duration { return &c.EraseWithin }, least(duration(), time.Second)), byDefault: erasure.DefaultWithin, isStrict: true,
 		usedBy: dataNodes, safer: service.Smaller, failsSafely: true,
 	}, {
-		Name: "checkpoint-every", Scope: Machine, Doc: "Interval between checkpoints, which shorten log replay at a restart",
+		Name: "checkpoint-every", Scope: Machine, Doc: "Interval between checkpoints. Checkpoints reduce how much of the log a node must replay when it restarts",
 		kind: scalar(func(c *Config) *time.Duration { return &c.CheckpointEvery }, positive(duration())), byDefault: shard.DefaultCheckpointEvery, zero: isRefused,
 	}, {
-		Name: "checkpoint-memory", Scope: Machine, Doc: "Changes in memory that trigger a checkpoint. At four times this, sends are refused until it completes",
+		Name: "checkpoint-memory", Scope: Machine, Doc: "Amount of changed data in memory that triggers a checkpoint. If the changes reach four times this amount, sends are refused until the checkpoint completes",
 		kind: scalar(func(c *Config) *int { return &c.CheckpointBytes }, within(size[int](), 1<<20, 256<<20)), byDefault: shard.DefaultCheckpointBytes, zero: isRefused,
 	}, {
-		Name: "checkpoint-log", Scope: Machine, Doc: "Log growth that triggers a checkpoint",
+		Name: "checkpoint-log", Scope: Machine, Doc: "Amount of log growth that triggers a checkpoint",
 		kind: scalar(func(c *Config) *int { return &c.CheckpointLog }, within(size[int](), 1<<20, 1<<30)), byDefault: shard.DefaultCheckpointLog, zero: isRefused,
 	}, {
-		Name: "disk-reserve", Scope: Machine, Doc: "Disk space that checkpoints leave free. With less, the node runs on its log and reports it in /readyz",
+		Name: "disk-reserve", Scope: Machine, Doc: "Disk space that checkpoints must leave free. If less space is free, the node stops writing checkpoints but keeps appending to its log. /readyz reports this condition",
 		kind: scalar(func(c *Config) *int64 { return &c.DiskReserve }, within(size[int64](), 1<<20, 1<<40)), byDefault: store.DefaultReserve, zero: isRefused,
 	}, {
-		Name: "row-cache", Scope: Machine, Doc: "Memory for the rows of users and groups that have chatted lately, so that waking them reads no disk",
+		Name: "row-cache", Scope: Machine, Doc: "Size of the in-memory cache for the stored state (rows) of users and groups that have chatted recently. A cached user or group can be loaded without reading from disk",
 		kind: scalar(func(c *Config) *int64 { return &c.RowCache }, within(size[int64](), 1<<20, 1<<40)), byDefault: store.DefaultCacheBytes,
 	}, {
-		Name: "hibernate-after", Scope: Machine, Doc: "How long an idle user stays in memory after a conversation (1s after only a connect or disconnect)",
+		Name: "hibernate-after", Scope: Machine, Doc: "How long an idle user stays in memory after activity in a conversation. A user who has only connected or disconnected stays in memory for 1s",
 		kind: scalar(func(c *Config) *time.Duration { return &c.IdleActor }, within(duration(), 10*time.Millisecond, day)), byDefault: host.DefaultIdle, zero: isRefused,
 	}}
 }

@@ -52,7 +52,7 @@ func Topics() []Topic {
 
 func generalRows() []Setting {
 	return []Setting{{
-		Name: "config", Scope: Machine, Doc: "YAML configuration file", notInFile: true,
+		Name: "config", Scope: Machine, Doc: "Path of the YAML configuration file", notInFile: true,
 		kind: file(func(c *Config) *string { return &c.File }),
 	}}
 }
@@ -62,28 +62,28 @@ func addressRows() []Setting {
 		Name: "listen", Scope: Machine, Doc: "Address for WebSocket and REST clients. Port 0 picks a free port",
 		kind: address(func(c *Config) *string { return &c.Listen }, "an address such as 127.0.0.1:8080", noPath),
 	}, {
-		Name: "admin", Scope: Machine, Doc: "Address or Unix socket for metrics, pprof and the admin API. Keep it on loopback or a socket, unless admin-token-file and admin-tls-cert are both set",
-		kind: path(respelled(address(func(c *Config) *string { return &c.Admin }, "an address such as 127.0.0.1:9090, or a path with a /", isPath), admin.Address)),
+		Name: "admin", Scope: Machine, Doc: "Address or Unix socket for metrics, pprof and the admin API. Use a loopback address or a socket, unless both admin-token-file and admin-tls-cert are set",
+		kind: path(respelled(address(func(c *Config) *string { return &c.Admin }, "an address such as 127.0.0.1:9090, or a socket path containing a /", isPath), admin.Address)),
 	}, {
-		Name: "admin-token-file", Scope: Machine, Doc: "Token of at least 16 characters that the admin address then wants, except on the probes (see docs/operators/admin.md). Read at start",
+		Name: "admin-token-file", Scope: Machine, Doc: "File with a token of at least 16 characters. If set, every request to the admin address must include the token, except for the health probes (see docs/operators/admin.md). The file is read at startup",
 		kind: file(func(c *Config) *string { return &c.AdminLock.TokenFile }),
 	}, {
-		Name: "admin-tls-cert", Scope: Machine, Doc: "Certificate chain (PEM) that turns on TLS for the admin address. Reloaded when it changes",
+		Name: "admin-tls-cert", Scope: Machine, Doc: "Certificate chain (PEM) for the admin address. Setting it enables TLS on that address. The file is reloaded when it changes",
 		kind: file(func(c *Config) *string { return &c.AdminLock.TLSCert }),
 	}, {
-		Name: "admin-tls-key", Scope: Machine, Doc: "Private key (PEM) of admin-tls-cert",
+		Name: "admin-tls-key", Scope: Machine, Doc: "Private key (PEM) for admin-tls-cert",
 		kind: file(func(c *Config) *string { return &c.AdminLock.TLSKey }),
 	}, {
-		Name: "admin-host", Scope: Machine, Doc: "Host names that an admin address on loopback answers to, besides admin, localhost and IP addresses. Other names are refused, against DNS rebinding",
+		Name: "admin-host", Scope: Machine, Doc: "Additional host names that the admin address accepts when it listens on loopback. IP addresses and the names admin and localhost are always accepted. Other names are refused, to prevent DNS rebinding",
 		kind: list(func(c *Config) *[]string { return &c.AdminHosts }, hostName()),
 	}, {
-		Name: "metrics-listen", Scope: Machine, Doc: "Address that serves only /metrics, /healthz, /readyz and /servingz, for scrapers and probes on other machines. It has no TLS and no authentication",
+		Name: "metrics-listen", Scope: Machine, Doc: "Address that serves only /metrics, /healthz, /readyz and /servingz, for scrapers and probes on other machines. This address has no TLS and no authentication",
 		kind: address(func(c *Config) *string { return &c.MetricsListen }, "an address such as 0.0.0.0:9091", isEmpty),
 	}, {
-		Name: "public-url", Scope: Machine, Doc: "WebSocket URL that clients are given for this node. One without a path gets /v1/ws. If empty, this node gives the host that the client used, and other nodes give this node's listen address",
+		Name: "public-url", Scope: Machine, Doc: "WebSocket URL at which clients can reach this node. If the URL has no path, /v1/ws is appended. If the setting is empty, this node advertises the host that the client connected to, and other nodes advertise this node's listen address",
 		kind: respelled(endpoint(func(c *Config) *string { return &c.PublicURL }, "a URL such as wss://chat.example.org/v1/ws", "ws", "wss"), publicURL),
 	}, {
-		Name: "cors-origin", Scope: Service, Doc: "Web origins that may call the REST API. * allows all",
+		Name: "cors-origin", Scope: Service, Doc: "Web origins that may call the REST API. Use * to allow all origins",
 		kind:   list(func(c *Config) *[]string { return &c.Origins }, webOrigin()),
 		usedBy: gateways, safer: service.FewerOrigins, failsSafely: true,
 	}, {
@@ -94,13 +94,13 @@ func addressRows() []Setting {
 
 func loggingRows() []Setting {
 	return []Setting{{
-		Name: "log-level", Scope: Machine, Doc: "Minimum severity to log",
+		Name: "log-level", Scope: Machine, Doc: "Minimum severity of the messages that are logged",
 		kind: level(func(c *Config) *slog.Level { return &c.LogLevel }), isLive: true,
 	}, {
 		Name: "log-format", Scope: Machine, Doc: "Format of the log on standard error",
 		kind: choice(func(c *Config) *string { return &c.LogFormat }, "text", "json"), byDefault: "text",
 	}, {
-		Name: "slow-send", Scope: Machine, Doc: "Threshold above which a send is logged as `slow sends`, with the cause of its delay (see docs/reference/slow-sends.md)",
+		Name: "slow-send", Scope: Machine, Doc: "Latency threshold for logging slow sends. A send that takes longer is logged as `slow sends`, with the cause of the delay (see docs/reference/slow-sends.md)",
 		kind: scalar(func(c *Config) *time.Duration { return &c.SlowSend }, within(duration(), time.Millisecond, time.Hour)), byDefault: limits.SlowSend, zero: isDefault, isLive: true,
 	}}
 }

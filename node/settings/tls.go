@@ -16,13 +16,13 @@ import (
 
 func acmeRows() []Setting {
 	return []Setting{{
-		Name: "acme-domain", Scope: Machine, Doc: "Domains to get certificates for, which turns on TLS for clients and accepts the authority's terms of service. Their port 443 must lead to the listen address (see docs/operators/serving.md)",
+		Name: "acme-domain", Scope: Machine, Doc: "Domains for which the node obtains certificates through ACME. Setting this enables TLS for clients, and accepts the certificate authority's terms of service. Port 443 of each domain must reach the listen address (see docs/operators/serving.md)",
 		kind: list(func(c *Config) *[]string { return &c.ACME.Domains }, form[string]{"a list of domains such as chat.example.org", certificateDomain, identity}),
 	}, {
-		Name: "acme-email", Scope: Machine, Doc: "Contact address, given to the authority when the account is created",
+		Name: "acme-email", Scope: Machine, Doc: "Contact email address, which is sent to the certificate authority when the ACME account is created",
 		kind: quoted(scalar(func(c *Config) *string { return &c.ACME.Email }, form[string]{"an address such as ops@example.org", emailAddress, identity})),
 	}, {
-		Name: "acme-directory", Scope: Machine, Doc: "Directory URL of the ACME authority",
+		Name: "acme-directory", Scope: Machine, Doc: "ACME directory URL of the certificate authority",
 		kind: endpoint(func(c *Config) *string { return &c.ACME.Directory }, "an https:// URL", "https"), byDefault: acme.LetsEncrypt,
 	}}
 }
@@ -49,19 +49,19 @@ func emailAddress(s string) (string, error) {
 
 func tlsRows() []Setting {
 	return []Setting{{
-		Name: "tls-cert", Scope: Machine, Doc: "PEM certificate, which turns on TLS for clients. Reloaded when it changes",
+		Name: "tls-cert", Scope: Machine, Doc: "Certificate (PEM) that enables TLS for clients. The file is reloaded when it changes",
 		kind: file(func(c *Config) *string { return &c.TLSCert }),
 	}, {
-		Name: "tls-key", Scope: Machine, Doc: "Private key for tls-cert. Reloaded with it",
+		Name: "tls-key", Scope: Machine, Doc: "Private key for tls-cert. It is reloaded together with the certificate",
 		kind: file(func(c *Config) *string { return &c.TLSKey }),
 	}, {
-		Name: "tls-records", Scope: Machine, Doc: "What protects the records of TLS 1.3 WebSockets on Linux. compact is the node's own code. library is Go's crypto/tls, which takes 3 kB more for each connection",
+		Name: "tls-records", Scope: Machine, Doc: "Implementation of the TLS 1.3 record layer for WebSocket connections on Linux. The value compact selects Rookery's own implementation. The value library selects Go's crypto/tls, which uses 3 kB more memory per connection",
 		kind: choice(func(c *Config) *string { return &c.TLSRecords }, "compact", "library"), byDefault: "compact", isStrict: true,
 	}, {
-		Name: "trusted-proxies", Scope: Machine, Doc: "HTTP proxies whose X-Forwarded-For and X-Forwarded-Proto give the client's address and scheme",
+		Name: "trusted-proxies", Scope: Machine, Doc: "Trusted HTTP proxies. For requests from these networks, the node takes the client's address and scheme from the X-Forwarded-For and X-Forwarded-Proto headers",
 		kind: list(func(c *Config) *[]netip.Prefix { return &c.Conns.TrustedProxies }, network()),
 	}, {
-		Name: "proxy-protocol-from", Scope: Machine, Doc: "Trusted TCP proxies. Their connections must begin with a PROXY v1 or v2 header, which gives the client's address",
+		Name: "proxy-protocol-from", Scope: Machine, Doc: "Trusted TCP proxies. A connection from these networks must begin with a PROXY protocol header (v1 or v2), which contains the client's address",
 		kind: list(func(c *Config) *[]netip.Prefix { return &c.Conns.Proxies }, network()),
 	}}
 }
@@ -84,7 +84,7 @@ func (c Config) checkACME(check func(ok bool, settings, problem string, args ...
 	if c.ACME.enabled() {
 		check(c.TLSCert == "", "acme-domain,tls-cert", "set only one of them")
 		check(c.ACME.Directory != "", "acme-directory", "a URL is needed with acme-domain")
-		check(len(c.ACME.Domains) <= acme.MaxDomains, "acme-domain", "%d domains are more than %d", len(c.ACME.Domains), acme.MaxDomains)
+		check(len(c.ACME.Domains) <= acme.MaxDomains, "acme-domain", "%d domains exceed the limit of %d", len(c.ACME.Domains), acme.MaxDomains)
 	}
 }
 

@@ -28,7 +28,7 @@ func (l AdminLock) warning(address net.Addr) *status.Problem {
 	case l.TokenFile == "":
 		return &status.Problem{
 			Kind:  "admin",
-			Cause: "its admin address is not on loopback and has no token, so whoever reaches it can download every message",
+			Cause: "its admin address is not on loopback and has no token, so anyone who can reach the address can download every message",
 			Next:  "Set admin-token-file and admin-tls-cert, or move admin to 127.0.0.1.",
 		}
 	case l.TLSCert == "":
@@ -90,7 +90,7 @@ func (c *InForce) hiddenSettings(own *Config) (found []settingWarning) {
 		}
 		found = append(found, settingWarning{given.Name, status.Problem{
 			Kind:  "hidden-setting",
-			Cause: fmt.Sprintf("the cluster setting %s=%q is in force, and hides %q from its %s", name, value, given.Value, given.Source),
+			Cause: fmt.Sprintf("the cluster setting %s=%q is in effect, and overrides %q from its %s", name, value, given.Value, given.Source),
 			Next:  next,
 		}})
 	}
@@ -111,7 +111,7 @@ func (c *InForce) offeredHistory(own *Config) []settingWarning {
 	value := retention.Text(c.History)
 	return []settingWarning{{retention.HistorySetting, status.Problem{
 		Kind:  "history",
-		Cause: fmt.Sprintf("it keeps history (%s) that its own settings do not ask for, because node %d once started with that value", value, by),
+		Cause: fmt.Sprintf("it keeps history (%s) although its own settings do not enable history, because node %d once started with that value", value, by),
 		Next:  fmt.Sprintf("Run `rookery ctl setting set history %s` to confirm that, or set it to off.", value),
 	}}}
 }
@@ -122,7 +122,7 @@ func (c *InForce) shortRetentions() (found []settingWarning) {
 		if kept <= 0 || kept >= shortRetention {
 			return
 		}
-		next := "Raise it, unless that is what you want."
+		next := "Raise the value, unless this is intended."
 		if value%time.Minute == 0 {
 			next = "If you meant months, write mo: m is minutes."
 		}
@@ -136,7 +136,7 @@ func (c *InForce) shortRetentions() (found []settingWarning) {
 	if !c.Place.isDataNode() {
 		return found
 	}
-	check("time-to-live", c.TimeToLive, c.TimeToLive, "waiting messages and absent devices")
+	check("time-to-live", c.TimeToLive, c.TimeToLive, "queued messages and offline devices")
 	if b := c.Backup; b.To != "" && b.Every < shortRetention {
 		check("backup-every", b.Every, b.Every*time.Duration(b.Keep), "backups")
 	}

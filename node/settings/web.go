@@ -14,25 +14,25 @@ import (
 
 func webRows() []Setting {
 	return []Setting{{
-		Name: "web-app", Scope: Service, Doc: "Serve the web app at / of the listen address (see docs/operators/web-hosting.md). Turn it off with --web-app=false",
+		Name: "web-app", Scope: Service, Doc: "Serve the web app at the root path of the listen address (see docs/operators/web-hosting.md). To disable the web app, pass --web-app=false",
 		kind: boolean(func(c *Config) *bool { return &c.Web.App }), byDefault: true, zero: isOff,
 		usedBy: gateways, safer: service.Smaller, failsSafely: true,
 	}, {
-		Name: "web-app-name", Scope: Service, Doc: "The name that the web app shows in place of Rookery",
+		Name: "web-app-name", Scope: Service, Doc: "Product name that the web app shows instead of Rookery",
 		kind:   text(func(c *Config) *string { return &c.Web.Name }, "a string"),
 		usedBy: gateways, safer: service.Given, failsSafely: true,
 	}, {
-		Name: "web-app-icon", Scope: ServiceFile, Doc: "The web app's icon: a square PNG of at least 192 pixels a side, and at most 1 MiB. Read at start",
+		Name: "web-app-icon", Scope: ServiceFile, Doc: "Icon of the web app. It must be a square PNG file of at least 192 by 192 pixels and at most 1 MiB. The file is read at startup",
 		kind: file(func(c *Config) *string { return &c.Web.IconFile }), content: parsedBy(readIcon),
 		usedBy: gateways, safer: service.Given,
 		needed: by(gateways, "web-app-icon", when{Setting: "web-app", IsNot: "false"}),
 	}, {
-		Name: "ice-servers", Scope: Service, Doc: "STUN and TURN servers that clients use for calls. Without any, a call connects only where the devices can reach each other directly",
+		Name: "ice-servers", Scope: Service, Doc: "STUN and TURN servers that clients use for calls. If the list is empty, a call connects only if the devices can reach each other directly",
 		kind: list(func(c *Config) *[]string { return &c.Web.ICEServers },
 			form[string]{"a list of URLs such as stun:example.org or turn:example.org:3478", func(s string) (string, error) { return s, api.CheckICEServer(s) }, identity}), isStrict: true,
 		usedBy: gateways, safer: service.Given, failsSafely: true, isOn: func(c *Config) bool { return slices.ContainsFunc(c.Web.ICEServers, api.IsTURN) },
 	}, {
-		Name: "turn-secret-file", Scope: ServiceFile, Doc: "Secret shared with the TURN servers: coturn's static-auth-secret. Read at start",
+		Name: "turn-secret-file", Scope: ServiceFile, Doc: "File with the secret that is shared with the TURN servers (static-auth-secret in coturn). The file is read at startup",
 		kind: file(func(c *Config) *string { return &c.Web.TURNSecretFile }), content: checkCredential,
 		feature: "ice-servers",
 		needed:  by(gateways, "ice-servers", when{Setting: "ice-servers", Has: `"turn`}),

@@ -14,35 +14,35 @@ import (
 
 func webhookRows() []Setting {
 	return []Setting{{
-		Name: "webhook-url", Scope: Service, Doc: "Receiver of events such as accepted messages (see docs/developers/webhooks.md)",
+		Name: "webhook-url", Scope: Service, Doc: "URL that receives webhook events, such as accepted messages (see docs/developers/webhooks.md)",
 		kind: receiver(func(c *Config) *string { return &c.Events.URL }), check: webhooks.CheckURL,
 		usedBy: dataNodes, safer: service.Given, isOffInDrill: true, try: byURL(webhooks.Try),
 	}, {
-		Name: "webhook-secret-file", Scope: ServiceFile, Doc: "Secret that signs the events: whsec_ and base64. Reloaded when it changes. It may be given without webhook-url, so that the cluster can set one later",
+		Name: "webhook-secret-file", Scope: ServiceFile, Doc: "File with the secret that signs webhook events. The secret is whsec_ followed by base64. The file is reloaded when it changes. You can set this without webhook-url, and set the URL for the whole cluster later",
 		kind: file(func(c *Config) *string { return &c.Events.SecretFile }), content: parsedBy(signing.Read),
 		needed: append(by(gateways, "before-send-url"), by(dataNodes, "webhook-url")...),
 	}, {
-		Name: "webhook-events", Scope: Service, Doc: "Types of event to send. If empty, all; or with webhook-users, those about messages",
+		Name: "webhook-events", Scope: Service, Doc: "Event types to send to the webhook. If the list is empty, all types are sent. If the list is empty and webhook-users is set, only message events are sent",
 		kind:   list(func(c *Config) *[]string { return &c.Events.Types }, word("a list of "+strings.Join(hook.Names(), ", "), hook.Names()...)),
 		usedBy: dataNodes, safer: service.Narrower, feature: "webhook-url", isCheckedWhileOff: true,
 	}, {
-		Name: "webhook-users", Scope: Service, Doc: "Limits the events about messages to those for these users, such as bots",
+		Name: "webhook-users", Scope: Service, Doc: "Send message events only for messages to these users, such as bots",
 		kind:   list(func(c *Config) *[]string { return &c.Events.Users }, form[string]{"a list of user ids", printable, identity}),
 		usedBy: dataNodes, safer: service.Narrower, feature: "webhook-url", inherited: first, isCheckedWhileOff: true,
 	}, {
-		Name: "webhook-queue-size", Scope: Service, Doc: "Events that may wait in each shard before messages for bots without a device get mailbox_full",
+		Name: "webhook-queue-size", Scope: Service, Doc: "Maximum size of each shard's queue of webhook events. While the queue is full, messages to bots that have no device fail with mailbox_full",
 		kind: scalar(func(c *Config) *int { return &c.Events.QueueBytes }, within(size[int](), 4<<10, 1<<30)), byDefault: limits.WebhookQueue, zero: isDefault,
 		usedBy: dataNodes, safer: service.Larger, deletes: true,
 	}, {
-		Name: "before-send-url", Scope: Service, Doc: "Backend that allows, refuses or rewrites each message of a user (see docs/developers/before-send.md). Needs webhook-secret-file",
+		Name: "before-send-url", Scope: Service, Doc: "URL of the before-send hook, a backend that allows, refuses or rewrites each message that a user sends (see docs/developers/before-send.md). The hook requires webhook-secret-file",
 		kind: receiver(func(c *Config) *string { return &c.BeforeSend.URL }), check: webhooks.CheckURL,
 		usedBy: gateways, safer: service.Given, failsSafely: true, isOffInDrill: true, try: byURL(webhooks.Try),
 	}, {
-		Name: "before-send-timeout", Scope: Service, Doc: "How long a message waits for that backend",
+		Name: "before-send-timeout", Scope: Service, Doc: "How long the server waits for the before-send hook to respond",
 		kind: scalar(func(c *Config) *time.Duration { return &c.BeforeSend.Timeout }, within(duration(), time.Millisecond, limits.BeforeSendTimeoutMax)), byDefault: limits.BeforeSendTimeout,
 		usedBy: gateways, safer: service.Larger, failsSafely: true, feature: "before-send-url",
 	}, {
-		Name: "before-send-on-failure", Scope: Service, Doc: "What happens to a message without a valid answer in time. Clients retry a refused one",
+		Name: "before-send-on-failure", Scope: Service, Doc: "Whether to refuse or allow a message if the before-send hook returns no valid response in time. Clients retry a message that is refused for this reason",
 		kind: scalar(func(c *Config) *string { return &c.BeforeSend.OnFailure }, word("refuse or allow", "refuse", "allow")), byDefault: "refuse",
 		usedBy: gateways, safer: service.Refusing, failsSafely: true, feature: "before-send-url", inherited: first,
 	}}
@@ -62,11 +62,11 @@ type EventsConfig struct {
 
 func (c EventsConfig) check(check func(ok bool, settings, problem string, args ...any)) {
 	if c.URL != "" {
-		check(c.SecretFile != "", "webhook-url,webhook-secret-file", "webhooks are signed, so they need a file with a secret, named when the node starts (see docs/developers/webhooks.md)")
+		check(c.SecretFile != "", "webhook-url,webhook-secret-file", "webhooks are signed, so they need a file with a secret, which must be set when the node starts (see docs/developers/webhooks.md)")
 	}
 	_, err := hook.NewFilter(c.Types, c.Users)
 	check(err == nil, "webhook-events", "%v", err)
-	check(len(c.Users) <= limits.WebhookUsers, "webhook-users", "%d users are more than %d", len(c.Users), limits.WebhookUsers)
+	check(len(c.Users) <= limits.WebhookUsers, "webhook-users", "%d users exceed the limit of %d", len(c.Users), limits.WebhookUsers)
 	for _, user := range c.Users {
 		err := ident.CheckUser(user)
 		check(err == nil, "webhook-users", "%q: %v", user, err)

@@ -36,7 +36,7 @@ func (m *Model) absent(e Absent) []Effect {
 
 // hold marks a line as waiting for the absent user.
 func (c *Conversation) hold(l *Line) Effect {
-	l.Why = c.Peer + " has no device that could read it; it goes out when " + c.Peer + " is back with an app that encrypts"
+	l.Why = c.Peer + " has no device that could read it; it will be sent when " + c.Peer + " is back with an app that encrypts"
 	return Moved{c, l, Waiting}
 }
 
