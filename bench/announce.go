@@ -34,22 +34,22 @@ func (o *options) announce(p Program, s scenario.Scenario) time.Duration {
 		name, takes = name+", "+o.part.String(), takes+max(0, time.Until(o.startAt))
 	}
 	fmt.Fprintf(p.Out, "%s, on %s:\n%s.\n", name, where, what)
-	fmt.Fprintf(p.Out, "This takes about %s. Ctrl-C ends it early.\n", roughly(takes))
+	fmt.Fprintf(p.Out, "This takes about %s. Press Ctrl-C to stop early.\n", roughly(takes))
 	return takes
 }
 
-var errDeclined = errors.New("bench: nothing was done; add --self for a temporary node, or try rookery bench quick")
+var errDeclined = errors.New("bench: cancelled; add --self to start a temporary node, or try rookery bench quick")
 
 // confirm asks a person before the bench fills the node at the default address, which is often that of `make run`.
 func (o *options) confirm(ctx context.Context, p Program) error {
 	if o.self || o.adminGiven || !p.Interactive {
 		return nil
 	}
-	fmt.Fprintf(p.Err, "\nWithout --self or --admin, the bench makes its accounts in the node at %s.\n", o.admin)
+	fmt.Fprintf(p.Err, "\nWithout --self or --admin, the benchmark creates its accounts on the node at %s.\n", o.admin)
 	if !o.deleteUsers {
-		fmt.Fprint(p.Err, "They stay there. ")
+		fmt.Fprint(p.Err, "The accounts are not deleted afterwards. ")
 	}
-	fmt.Fprint(p.Err, "Go on? [y/N] ")
+	fmt.Fprint(p.Err, "Continue? [y/N] ")
 
 	answered := make(chan string, 1)
 	go func() { // after Ctrl-C it ends with the process

@@ -155,7 +155,7 @@ func (o *options) measure(ctx context.Context, p Program, s scenario.Scenario, t
 	if ended != nil {
 		hint := scenario.Hint(ended.Error())
 		if rest, log := target.SplitLog(ended.Error()); log != "" { // the log must not bury the verdict
-			fmt.Fprintf(p.Err, "The node's log goes on:%s\n", log)
+			fmt.Fprintf(p.Err, "The rest of the node's log:%s\n", log)
 			ended = errors.New(rest)
 		}
 		ended = fmt.Errorf("%w%s", ended, hint)
@@ -195,7 +195,7 @@ func missed(err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("a requirement is MISSED: %w", err)
+	return fmt.Errorf("a requirement was MISSED: %w", err)
 }
 
 // deleteMade deletes the users and groups of the runs, also after an interruption. A second one stops it.
@@ -205,13 +205,13 @@ func (o *options) deleteMade(ctx context.Context, p Program) error {
 	}
 	ctx, stop := signal.NotifyContext(context.WithoutCancel(ctx), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	shown := startWaiting(p.Err, p.Columns, fmt.Sprintf("deleting %d users and %d groups; Ctrl-C stops that", len(o.made.Users), len(o.made.Groups)))
+	shown := startWaiting(p.Err, p.Columns, fmt.Sprintf("deleting %d users and %d groups; press Ctrl-C to stop", len(o.made.Users), len(o.made.Groups)))
 	defer shown.stop()
 	if err := o.given.DeleteGroups(ctx, o.made); err != nil {
-		fmt.Fprintln(shown, "note: some groups end only with their last member, so any history of theirs stays:", err)
+		fmt.Fprintln(shown, "note: some groups could not be deleted directly; they are removed with their last member, but their history is kept:", err)
 	}
 	if err := errors.Join(o.given.DeleteUsers(ctx, o.made), o.given.Close()); err != nil {
-		return fmt.Errorf("bench: --delete-users has left users such as %s: %w", o.made.Users[len(o.made.Users)-1], err)
+		return fmt.Errorf("bench: --delete-users could not delete all users, for example %s: %w", o.made.Users[len(o.made.Users)-1], err)
 	}
 	return nil
 }
@@ -314,16 +314,16 @@ func (o *options) node(ctx context.Context, p Program, s scenario.Scenario, own 
 	}
 
 	for _, err := range down {
-		notes = append(notes, fmt.Sprintf("devices try the next address after %v", err))
+		notes = append(notes, fmt.Sprintf("devices will fall back to the next address: %v", err))
 	}
 	if scenario.SettingsOf(s).TLS && !n.TLS() {
-		notes = append(notes, "the devices connect without TLS, which makes a visit much cheaper")
+		notes = append(notes, "the devices connect without TLS, which makes a reconnect much cheaper")
 	}
 	for _, note := range notes {
 		fmt.Fprintln(p.progress, "note:", note)
 	}
 	if n.Uncovered != "" { // each phase notes it too
-		fmt.Fprintln(p.progress, "note: there will be no server figures, because", n.Uncovered)
+		fmt.Fprintln(p.progress, "note: server metrics will not be collected, because", n.Uncovered)
 	}
 	return n, notes, nil
 }
@@ -349,7 +349,7 @@ func (o *options) startNode(ctx context.Context, p Program, s scenario.Scenario,
 	}
 	fmt.Fprintf(p.progress, "started a node at %s, process %d\n", n.Endpoints[0].URL(), n.About.PID)
 	for _, l := range n.Lifted {
-		fmt.Fprintf(p.progress, "  limit lifted: %s\n", l)
+		fmt.Fprintf(p.progress, "  limit overridden: %s\n", l)
 	}
 	for _, s := range hideSecrets(n.Set...) {
 		fmt.Fprintf(p.progress, "  set: %s\n", s)

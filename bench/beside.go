@@ -22,7 +22,7 @@ var besideScenarios = []string{"groups", "pairs", "peak", "phones", "quick"}
 // checkBeside finds a wrong --beside before the other side has been set up.
 func checkBeside(binary string) error {
 	if _, err := exec.LookPath(binary); err != nil {
-		return fmt.Errorf("beside: it must be a rookery binary: %w", err)
+		return fmt.Errorf("beside: must be a rookery binary: %w", err)
 	}
 	return nil
 }

@@ -20,8 +20,8 @@ func TestErrorOfBothSides(t *testing.T) {
 		"ours dies":                {died, left, "target: the node ended: its log"},
 		"theirs dies":              {left, died, "--beside old: target: the node ended: its log"},
 		"theirs dies at the end":   {nil, died, "--beside old: target: the node ended: its log"},
-		"Ctrl-C":                   {interrupted, interrupted, "a signal has ended the run"},
-		"theirs dies, then Ctrl-C": {interrupted, errors.Join(interrupted, died), "a signal has ended the run\n--beside old: a signal has ended the run\ntarget: the node ended: its log"},
+		"Ctrl-C":                   {interrupted, interrupted, "the run was interrupted by a signal"},
+		"theirs dies, then Ctrl-C": {interrupted, errors.Join(interrupted, died), "the run was interrupted by a signal\n--beside old: the run was interrupted by a signal\ntarget: the node ended: its log"},
 		"both die":                 {died, died, "target: the node ended: its log\n--beside old: target: the node ended: its log"},
 	} {
 		if got := errorOfBoth(c.ours, c.theirs, "old"); got == nil || got.Error() != c.want {

@@ -31,7 +31,7 @@ func parseFiles(p Program, fs *flag.FlagSet, usage string, args []string) (paths
 func compare(p Program, args []string) error {
 	var required []report.Requirement
 	fs := flag.NewFlagSet("rookery bench compare", flag.ContinueOnError)
-	requireFlag(fs, &required, "exit with 1 unless a figure, new over old, meets this `bound`, such as 'deliverMs.p99<1.2'; repeatable")
+	requireFlag(fs, &required, "exit with code 1 unless the ratio of a metric (new / old) meets this `threshold`, such as 'deliverMs.p99<1.2'; repeatable")
 	paths, err := parseFiles(p, fs, "BEFORE.json AFTER.json", args)
 	if err != nil {
 		return err
@@ -57,7 +57,7 @@ func compare(p Program, args []string) error {
 		return err
 	}
 	if differences := report.LoadDifferences(&both[0], &both[1]); differences != nil && len(required) > 0 {
-		return errors.Join(append(errs, fmt.Errorf("no requirement holds across different loads: in %s, %s", paths[1], strings.Join(differences, "; ")))...)
+		return errors.Join(append(errs, fmt.Errorf("requirements cannot be checked, because the two runs had different loads: in %s, %s", paths[1], strings.Join(differences, "; ")))...)
 	}
 	for _, q := range required {
 		errs = append(errs, missed(q.CheckRatio(&both[0], &both[1])))
@@ -78,7 +78,7 @@ func readResult(path string, into *report.Result) error {
 		return fmt.Errorf("%s: %w", path, err)
 	}
 	if *into = *r; into.Scenario == "" {
-		return fmt.Errorf("%s names no scenario; give a file that rookery bench --json has written", path)
+		return fmt.Errorf("%s is not a benchmark result; pass a file written by rookery bench --json", path)
 	}
 	return nil
 }

@@ -16,13 +16,13 @@ import (
 const usage = `Measure a node or a cluster.
 
 Usage:
-  rookery bench quick                a first result, in about a minute
-  rookery bench SCENARIO [flags]     rookery bench SCENARIO --help lists them
+  rookery bench quick                get a first result in about a minute
+  rookery bench SCENARIO [flags]     run a scenario; add --help to list its flags
   rookery bench compare A.json B.json [--require 'deliverMs.p99<1.2']
-  rookery bench merge A.json B.json ...   one result from the parts of a run (--part)
+  rookery bench merge A.json B.json ...   merge the results of a distributed run (--part)
 
-With --self it starts its own node as a child process. To measure running
-nodes, give their client address and the admin address of each:
+With --self, the benchmark starts a temporary node. To measure running
+nodes, pass their client address and each node's admin address:
 
     rookery bench peak --addr https://chat.example.org --admin ADDRESS,...
 
@@ -37,11 +37,11 @@ func listScenarios(out io.Writer, all bool) {
 	fmt.Fprint(out, usage)
 	for i, s := range scenario.All() {
 		if i == scenario.Main && !all {
-			fmt.Fprint(out, "\n--help all lists the others, which measure single parts of the server.")
+			fmt.Fprint(out, "\n--help all also lists the scenarios that measure individual components.")
 			break
 		}
 		if i == scenario.Main {
-			fmt.Fprint(out, "\nFor single parts of the server:\n")
+			fmt.Fprint(out, "\nScenarios for individual components:\n")
 		}
 		fmt.Fprintf(out, "  %-10s %s\n", s.Name(), s.Doc())
 	}
@@ -106,7 +106,7 @@ func rightForm(f *flag.Flag) string {
 	case "":
 		return fmt.Sprintf("--%s or --%[1]s=false", f.Name)
 	case "duration":
-		return fmt.Sprintf("a time with its unit, as in --%s 30s or --%[1]s 2m", f.Name)
+		return fmt.Sprintf("a duration with a unit, as in --%s 30s or --%[1]s 2m", f.Name)
 	case "int", "uint":
 		return fmt.Sprintf("a whole number in plain digits, as in --%s %s", f.Name, f.DefValue)
 	case "float":

@@ -114,7 +114,7 @@ func TestScreenOfAPublishedResult(t *testing.T) {
 	if err := report.Screen(&out, &r); err != nil {
 		t.Fatal(err)
 	}
-	if got := out.String(); strings.Count(got, "\n  ") != 8 || !strings.Contains(got, "Time until delivered") || !strings.HasSuffix(got, r.Summary()+"\n") {
+	if got := out.String(); strings.Count(got, "\n  ") != 8 || !strings.Contains(got, "Delivery latency") || !strings.HasSuffix(got, r.Summary()+"\n") {
 		t.Errorf("got %s", got)
 	}
 }

@@ -34,7 +34,7 @@ func (p *payloads) Set(text string) error {
 	p.least, errs[0] = strconv.Atoi(least)
 	p.most, errs[1] = strconv.Atoi(most)
 	if errors.Join(errs[:]...) != nil {
-		return errors.New("write bytes in plain digits, as in --payload 100 or --payload 50-4000")
+		return errors.New("write the size in bytes, without a unit, as in --payload 100 or --payload 50-4000")
 	}
 	return nil
 }

@@ -52,14 +52,14 @@ func merge(p Program, args []string) error {
 // checkParts keeps the merged result from replacing a part.
 func (o *options) checkParts(paths []string) error {
 	if len(paths) == 0 {
-		return errors.New("bench merge: give the --json file of each part")
+		return errors.New("bench merge: pass the --json file of each part")
 	}
 	for _, path := range paths {
 		for _, output := range []string{o.json, o.html} {
 			in, inErr := os.Stat(path)
 			out, outErr := os.Stat(output)
 			if inErr == nil && outErr == nil && os.SameFile(in, out) {
-				return fmt.Errorf("bench merge: %s is both a part and an output", path)
+				return fmt.Errorf("bench merge: %s is both an input and an output file", path)
 			}
 		}
 	}

@@ -96,46 +96,46 @@ func (o *options) flags(s scenario.Scenario) *flag.FlagSet {
 	if slices.Contains(tlsScenarios, s.Name()) {
 		fs.BoolVar(&o.tls, "tls", settings.TLS, "with --self: devices connect with TLS")
 	}
-	fs.IntVar(&o.nodes, "nodes", 1, "with --self: cluster size; devices connect round-robin, and server figures are summed over all nodes")
+	fs.IntVar(&o.nodes, "nodes", 1, "with --self: cluster size; devices connect round-robin, and server metrics are summed over all nodes")
 	fs.StringVar(&o.binary, "binary", "", "with --self: the rookery binary that the nodes run (default: this one)")
 	if slices.Contains(besideScenarios, s.Name()) {
-		fs.StringVar(&o.beside, "beside", "", "with --self: run the same load on this rookery `binary` at the same time, and report the ratio of their CPU")
+		fs.StringVar(&o.beside, "beside", "", "with --self: run the same load on this rookery `binary` at the same time, and report the ratio of the two binaries' CPU usage")
 	}
-	fs.StringVar(&o.address, "addr", "127.0.0.1:8080", "where clients connect: HOST:PORT, or an http, https, ws or wss URL; several are separated by commas")
-	fs.StringVar(&o.ca, "ca", "", "file with the CA of the certificate at --addr, instead of the system's; HOST:PORT then has TLS")
-	fs.BoolVar(&o.deleteUsers, "delete-users", false, "delete the users and groups of this run at its end")
+	fs.StringVar(&o.address, "addr", "127.0.0.1:8080", "the address that clients connect to: HOST:PORT, or an http, https, ws or wss URL; separate several addresses with commas")
+	fs.StringVar(&o.ca, "ca", "", "CA certificate file for verifying --addr, used instead of the system's CAs; also enables TLS for a HOST:PORT address")
+	fs.BoolVar(&o.deleteUsers, "delete-users", false, "after the run, delete the users and groups that it created")
 	fs.StringVar(&o.admin, "admin", "127.0.0.1:9090", "the admin address of each node, separated by commas: host:port, https://host:port or the path of a socket file")
 	o.credentials.Flags(fs)
 	fs.IntVar(&o.pid, "pid", 0, "the node's process id, if it differs from the one that the node reports")
 	fs.StringVar(&o.dir, "dir", "", "with --self: parent of the temporary data directory (default: the system's temporary directory)")
-	fs.BoolVar(&o.memory, "allow-tmpfs", false, "allow a data directory in memory; the report notes it")
-	fs.DurationVar(&o.checkpoints, "checkpoint-every", settings.CheckpointEvery, "with --self: the node's checkpoint interval; its usual default is longer and writes less")
-	fs.BoolVar(&o.beforeSend, "before-send", false, "with --self: the node asks a before-send hook in this process, which allows everything")
+	fs.BoolVar(&o.memory, "allow-tmpfs", false, "allow a data directory on an in-memory file system; the report then includes a note")
+	fs.DurationVar(&o.checkpoints, "checkpoint-every", settings.CheckpointEvery, "with --self: the node's checkpoint interval; a production node defaults to a longer interval, which writes less")
+	fs.BoolVar(&o.beforeSend, "before-send", false, "with --self: configure a before-send hook that runs in the benchmark process and allows every message")
 	fs.Func("serve-flag", "with --self: extra flag for rookery serve, listed in the report; repeatable", func(s string) error {
 		if name, _, _ := strings.Cut(strings.TrimLeft(s, "-"), "="); name == "listen" || name == "admin" {
-			return errors.New("--self chooses the node's addresses; start the node yourself, and give --addr and --admin")
+			return errors.New("--self chooses the node's addresses; start the node yourself, and pass --addr and --admin")
 		}
 		o.serveFlags = append(o.serveFlags, s)
 		return nil
 	})
-	fs.IntVar(&o.runs, "runs", 1, "number of runs; with several, figures are medians with their spread")
-	fs.IntVar(&o.workers, "workers", 0, "processes that generate load (0: as few as descriptors allow)")
+	fs.IntVar(&o.runs, "runs", 1, "number of runs; with more than one, each metric is reported as a median with its range")
+	fs.IntVar(&o.workers, "workers", 0, "number of processes that generate load (0: as few as the open file limit allows)")
 	o.payload = payloads{100, 100}
-	fs.Var(&o.payload, "payload", "`bytes` of a message's payload, or a range such as 50-4000, over which the sizes spread evenly")
+	fs.Var(&o.payload, "payload", "payload size in `bytes`, or a range such as 50-4000 for uniformly distributed sizes")
 	fs.DurationVar(&o.ackDelay, "ack-delay", 50*time.Millisecond, "how long a device delays an ack to batch it (20 times as long for receipts), as the Go SDK does")
-	fs.BoolVar(&o.ackEach, "ack-each", false, "ack every message by itself, at once")
-	fs.IntVar(&o.atOnce, "at-once", 2000, "concurrent connection attempts; only 200 by default in peak, with simulated sockets or --source-addresses, and if --addr is not IPv4 loopback")
+	fs.BoolVar(&o.ackEach, "ack-each", false, "ack each message immediately, without batching")
+	fs.IntVar(&o.atOnce, "at-once", 2000, "maximum concurrent connection attempts; the default drops to 200 in peak and quick, with simulated sockets, with --source-addresses, or if --addr is not IPv4 loopback")
 	fs.Uint64Var(&o.seed, "seed", 1, "random seed for the order in which users send")
-	fs.StringVar(&o.profile, "client-profile", "", "write a CPU profile of this process, which generates the load unless there are several workers, to this file")
-	fs.DurationVar(&o.probe, "disk-probe", 2*time.Second, "how long the disk is probed before and after")
+	fs.StringVar(&o.profile, "client-profile", "", "write a CPU profile of the benchmark process to this file; with several workers, the profile does not cover load generation")
+	fs.DurationVar(&o.probe, "disk-probe", 2*time.Second, "how long to measure the disk's fsync latency before and after the run")
 	return fs
 }
 
 func (o *options) outputFlags(fs *flag.FlagSet) {
-	fs.StringVar(&o.json, "json", "", "write the result to this `file`, or with - to standard output")
-	fs.StringVar(&o.html, "html", "", "write a page with charts to this `file`")
-	requireFlag(fs, &o.required, "exit with 1 unless a figure of the JSON meets this `bound`, such as 'deliverMs.p99<100'; repeatable")
-	fs.BoolVar(&o.verbose, "verbose", false, "print a line for each second, and the full tables")
+	fs.StringVar(&o.json, "json", "", "write the result as JSON to this `file`; use - for standard output")
+	fs.StringVar(&o.html, "html", "", "write an HTML report with charts to this `file`")
+	requireFlag(fs, &o.required, "exit with code 1 unless a metric in the JSON result meets this `threshold`, such as 'deliverMs.p99<100'; repeatable")
+	fs.BoolVar(&o.verbose, "verbose", false, "print progress every second, and the full result tables")
 }
 
 func (o *options) checkOutputs() error {
@@ -144,7 +144,7 @@ func (o *options) checkOutputs() error {
 		errs = append(errs, errors.New("html: only --json can go to standard output; write --html FILE"))
 	}
 	if o.json != "" && filepath.Clean(o.json) == filepath.Clean(o.html) {
-		errs = append(errs, errors.New("html: --json names the same file"))
+		errs = append(errs, errors.New("html: --html and --json must not be the same file"))
 	}
 	return errors.Join(errs...)
 }
@@ -186,8 +186,8 @@ func parse(p Program, s scenario.Scenario, args []string) (*options, error) {
 	check(o.ackDelay >= 0 && o.ackDelay <= time.Second, "ack-delay: %v must be between 0 and 1s", o.ackDelay)
 	check(o.atOnce >= 1, "at-once: %d must be greater than 0", o.atOnce)
 	errs = append(errs, o.payload.check(), o.checkOutputs())
-	check(len(splitList(o.admin)) > 0, "admin: names no address")
-	check(len(splitList(o.address)) > 0, "addr: names no address")
+	check(len(splitList(o.admin)) > 0, "admin: needs at least one address")
+	check(len(splitList(o.address)) > 0, "addr: needs at least one address")
 	checkpoints := settings.CheckpointEvery
 	fs.Visit(func(f *flag.Flag) {
 		check(!isFlag(fs, f.Value.String()), "--%s needs a value, and %s is a flag: write %s", f.Name, f.Value, rightForm(f))
@@ -197,7 +197,7 @@ func parse(p Program, s scenario.Scenario, args []string) (*options, error) {
 		}
 		o.adminGiven = o.adminGiven || f.Name == "admin"
 		if f.Name == "connects" && isPeak(s) {
-			check(f.Value.String() != "0", "connects: peak needs visits; the scenario phones runs without them")
+			check(f.Value.String() != "0", "connects: peak needs reconnects; to run without them, use the phones scenario")
 		}
 		if slices.Contains([]string{"rolling-restart", "restart-one", "kill-one"}, f.Name) && f.Value.String() == "true" {
 			check(o.self && o.nodes >= 3 && o.beside == "", "%s: requires --self and --nodes 3 or more, without --beside", f.Name)
@@ -211,7 +211,7 @@ func parse(p Program, s scenario.Scenario, args []string) (*options, error) {
 		case own:
 			check(o.self, "%s: requires --self", f.Name)
 		case given && startsOwnNode(s):
-			check(false, "%s: %s starts its own node; rookery bench peak measures a running one", f.Name, s.Name())
+			check(false, "%s: %s starts its own node; to measure a running node, use rookery bench peak", f.Name, s.Name())
 		case given:
 			check(!o.self, "%s: cannot be combined with --self", f.Name)
 		}
@@ -265,7 +265,7 @@ func (o *options) parseEndpoints() (err error) {
 			return fmt.Errorf("ca: %w", err)
 		}
 		if !x509.NewCertPool().AppendCertsFromPEM(ca) {
-			return fmt.Errorf("ca: %s holds no certificate", o.ca)
+			return fmt.Errorf("ca: %s contains no certificate", o.ca)
 		}
 	}
 	for _, address := range splitList(o.address) {
@@ -313,7 +313,7 @@ func checkOutput(name, path string) error {
 	case err == nil, errors.Is(err, os.ErrExist): // a link to a file that does not exist yet
 		return nil
 	case errors.Is(err, os.ErrNotExist):
-		return fmt.Errorf("%s: the folder of %s does not exist", name, path)
+		return fmt.Errorf("%s: the directory of %s does not exist", name, path)
 	}
 	return fmt.Errorf("%s: %w", name, err)
 }

@@ -26,11 +26,11 @@ func TestMistakesAreRefusedFirst(t *testing.T) {
 		"file name too long":  {"--json", filepath.Join(dir, strings.Repeat("x", 300))},
 		"the same file":       {"--json", file, "--html", dir + "/./report"},
 		"write 1500":          {"--rate", "1,500"},
-		"admin: names no":     {"--admin", " , "},
+		"admin: needs at":     {"--admin", " , "},
 		"connects: peak need": {"--connects", "0"},
 		"a rookery binary":    {"--self", "--beside", dir},
 		"beside: requires":    {"--beside", os.Args[0]},
-		"give --search=false": {"--chats", "away", "--search"},
+		"pass --search=false": {"--chats", "away", "--search"},
 	} {
 		if _, err := parsePeak(args...); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%.60q: got %v, want %s", args, err, want)

@@ -28,7 +28,7 @@ const (
 
 // partFlags adds the flags with which several generators make one run.
 func (o *options) partFlags(fs *flag.FlagSet) {
-	fs.Func("part", "this generator's `share` of the run, such as 2/4; sizes and rates are those of all parts. auto/4 takes the index of a Kubernetes Job's pod", o.setPart)
+	fs.Func("part", "this load generator's `share` of a distributed run, such as 2/4; size and rate flags are totals for all parts. auto/4 uses the pod index of a Kubernetes indexed Job", o.setPart)
 	fs.Func("start-at", "with --part: the `time` at which all parts begin their load, such as 2030-01-31T12:00:00Z", func(text string) (err error) {
 		if o.startAt, err = time.Parse(time.RFC3339, text); err != nil {
 			return errors.New("write a time in RFC 3339, such as " + time.Now().UTC().Add(5*time.Minute).Format(time.RFC3339))
@@ -50,7 +50,7 @@ func (o *options) setPart(text string) error {
 		index = pod + 1
 	}
 	if index < 1 || index > of || of > report.PartsMax {
-		return fmt.Errorf("write this part's number from 1, and the number of parts up to %d, as in --part 2/4", report.PartsMax)
+		return fmt.Errorf("write the part's number (starting at 1) and the number of parts (at most %d), as in --part 2/4", report.PartsMax)
 	}
 	o.part = &report.Part{Index: index, Of: of}
 	return nil
@@ -60,7 +60,7 @@ func (o *options) setSources(list string) error {
 	o.sources = nil
 	items := splitList(list)
 	if len(items) == 0 || len(items) > addressesMax {
-		return fmt.Errorf("give from 1 to %d addresses", addressesMax)
+		return fmt.Errorf("pass between 1 and %d addresses", addressesMax)
 	}
 	for _, text := range items {
 		ip, err := netip.ParseAddr(text)
@@ -72,7 +72,7 @@ func (o *options) setSources(list string) error {
 		}
 		socket, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(netip.AddrPortFrom(ip, 0)))
 		if err != nil {
-			return fmt.Errorf("%s is no address of this machine: %w", ip, err)
+			return fmt.Errorf("%s is not an address of this machine: %w", ip, err)
 		}
 		_ = socket.Close() // it was only bound
 		o.sources = append(o.sources, ip)
@@ -90,9 +90,9 @@ func (o *options) divide(s scenario.Scenario) error {
 	case o.startAt.IsZero():
 		return errors.New("part: requires --start-at, with the same time for all parts")
 	case time.Until(o.startAt) > startWithin:
-		return fmt.Errorf("start-at: it must be within %.0f hours", startWithin.Hours())
+		return fmt.Errorf("start-at: must be within %.0f hours", startWithin.Hours())
 	case o.self:
-		return errors.New("part: cannot be combined with --self, because all parts load the same running nodes")
+		return errors.New("part: cannot be combined with --self, because all parts must target the same running nodes")
 	case o.runs > 1:
 		return errors.New("part: cannot be combined with --runs")
 	}
@@ -121,7 +121,7 @@ func (o *options) checkNetwork(ctx context.Context, n *target.Node) error {
 	o.part.Cluster = n.Cluster
 	skew, err := n.ClockSkew(ctx)
 	if skew > clockSkewMax {
-		return fmt.Errorf("this machine's clock is about %.0f s from that of %s, so the parts would not start together; synchronize the clocks", skew.Seconds(), n.Name())
+		return fmt.Errorf("this machine's clock differs by about %.0f s from the clock of %s, so the parts would not start together; synchronize the clocks", skew.Seconds(), n.Name())
 	}
 	return err
 }

@@ -107,7 +107,7 @@ func readResult(path string) (r benchResult, err error) {
 		return r, err
 	}
 	if err := json.Unmarshal(text, &r); err != nil {
-		return r, fmt.Errorf("%s is not what `rookery bench --json` writes: %w", path, err)
+		return r, fmt.Errorf("%s is not a result file from `rookery bench --json`: %w", path, err)
 	}
 
 	// Up to release 0.5, only a cluster that the bench had started gave its size.
@@ -122,14 +122,14 @@ func readResult(path string) (r benchResult, err error) {
 
 	switch {
 	case r.Part != nil:
-		return r, errors.New(path + " is only a part of a run: give the result of `rookery bench merge`")
+		return r, errors.New(path + " is only a part of a run: pass the result of `rookery bench merge`")
 	case r.cost() > 0:
 		return r, nil
 	case r.Incomplete != "":
 		why, _, _ := strings.Cut(r.Incomplete, "\n")
 		return r, fmt.Errorf("%s has no costs, because its run ended early: %s", path, why)
 	}
-	return r, errors.New(path + " has no costs: give a result with server figures, of `rookery bench` peak or phones with the mixed phase, pairs, browsers, idle or waiting")
+	return r, errors.New(path + " has no costs: pass a result that includes server metrics, from `rookery bench` peak or phones (with the mixed phase), pairs, browsers, idle or waiting")
 }
 
 // trafficScenarios give the costs of a delivery. A later one is closer to a messenger's load.
@@ -172,7 +172,7 @@ func (c *costs) takeBest(results []benchResult) {
 		slices.SortFunc(rivals, compareResults)
 		best := rivals[len(rivals)-1]
 		for _, r := range rivals[:len(rivals)-1] {
-			c.warnings = append(c.warnings, fmt.Sprintf("%s is not used, because %s gives the same costs", filepath.Base(r.path), filepath.Base(best.path)))
+			c.warnings = append(c.warnings, fmt.Sprintf("%s is not used, because %s measures the same costs and takes precedence", filepath.Base(r.path), filepath.Base(best.path)))
 		}
 		c.take(best)
 	}
@@ -227,7 +227,7 @@ func (c *costs) setTraffic(r benchResult, d delivery, source string) string {
 	// A run of peak misses the ratio by chance, so only a clear shortfall counts.
 	if made := r.VisitsPerSecond / max(r.DeliveriesPerSecond, 1); made < 0.9*visitsPerDelivery {
 		d.cpuMicros += (visitsPerDelivery - made) * cmp.Or(r.Costs.VisitMicros, visitMicros)
-		source += ", with further visits assumed"
+		source += ", plus the estimated cost of additional reconnects"
 	}
 	if r.VisitsPerSecond > 0 && !r.TLS {
 		source += ", without TLS"

@@ -37,9 +37,9 @@ func misreading(name, text string) string {
 		case "server-disk":
 			return is(text+" bytes", text+"GB or "+text+"TB")
 		case "server-disk-writes":
-			return is(text+" bytes a second", text+"MB/s")
+			return is(text+" bytes per second", text+"MB/s")
 		case "server-network":
-			return is(text+" bits a second", text+"Mb/s or "+text+"Gb/s")
+			return is(text+" bits per second", text+"Mb/s or "+text+"Gb/s")
 		}
 	}
 	return ""
@@ -59,7 +59,7 @@ func (r benchResult) doubts() (all []string) {
 	}
 	switch {
 	case faults > 0:
-		all = append(all, fmt.Sprintf("the run failed: its messages have %.0f faults", faults))
+		all = append(all, fmt.Sprintf("the run failed: the message check found %.0f errors", faults))
 	case r.Incomplete != "":
 		all = append(all, "the run ended early")
 	case !r.Valid:
@@ -78,12 +78,12 @@ func (r benchResult) doubts() (all []string) {
 	}
 
 	if r.Scenario == "browsers" && r.Sessions < fewestBrowsers {
-		all = append(all, fmt.Sprintf("its few sessions share the memory and the CPU of the whole node, so the plan's are too high; repeat it with --sessions %d or more", fewestBrowsers))
+		all = append(all, fmt.Sprintf("the run had too few sessions to amortise the node's fixed costs, so the memory and CPU estimates are too high; repeat the run with --sessions %d or more", fewestBrowsers))
 	}
 
 	hasWarmUp := slices.ContainsFunc(r.Command, func(arg string) bool { return strings.Contains(arg, "-warm") })
 	if r.givesMemory() && !hasWarmUp {
-		all = append(all, "its memory includes that of making the accounts, so the plan's is too high; repeat it with --warm 3m")
+		all = append(all, "the measured memory includes the cost of creating the accounts, so the memory estimate is too high; repeat the run with --warm 3m")
 	}
 	return all
 }

@@ -61,7 +61,7 @@ func parseRetention(text string) (time.Duration, error) {
 	if d, ok := plaintext.Duration(text); ok && d > 0 && d <= most*day {
 		return d, nil
 	}
-	return 0, errors.New("must be a time up to 100 years, such as 30d or 720h")
+	return 0, errors.New("must be a duration of up to 100 years, such as 30d or 720h")
 }
 
 func parseHistory(text string) (time.Duration, error) {
@@ -69,7 +69,7 @@ func parseHistory(text string) (time.Duration, error) {
 	case "off":
 		return 0, nil
 	case "forever":
-		return 0, errors.New("it then grows without end: give the time to plan for, such as 5y")
+		return 0, errors.New("unlimited history has no fixed size: pass the period to plan for, such as 5y")
 	}
 	return parseRetention(text)
 }

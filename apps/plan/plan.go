@@ -35,7 +35,7 @@ const (
 
 const (
 	coresAssumption   = "The speed-up beyond two cores is assumed, not measured."
-	trafficAssumption = "The load is assumed to have one connect for every three messages, and a heartbeat every 30 s on each connection."
+	trafficAssumption = "The load is assumed to have one reconnect for every three messages, and a heartbeat every 30 s on each connection."
 	historyAssumption = "The costs of history are assumed, not measured."
 )
 

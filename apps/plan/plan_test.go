@@ -118,7 +118,7 @@ func TestSourcesInAnyOrder(t *testing.T) {
 		t.Errorf("in one order:\n%+v\nin the other:\n%+v", r, reversed)
 	}
 
-	const want = "waking.json: phones, nodes: 1, waking users, scaled to three replicas, with further visits assumed"
+	const want = "waking.json: phones, nodes: 1, waking users, scaled to three replicas, plus the estimated cost of additional reconnects"
 	if sources := r.Measured.Sources; len(sources) != 4 || sources[1] != want || len(r.Warnings) != 2 {
 		t.Errorf("the sources are %q, want %q among four; the warnings are %q", sources, want, r.Warnings)
 	}
@@ -245,7 +245,7 @@ func TestTheLoadComesFirst(t *testing.T) {
 			t.Fatal(err)
 		}
 		first, rest, _ := strings.Cut(out.String(), "Warning: ")
-		if !strings.Contains(first, "500 users") || !strings.Contains(first, "30 days") || strings.Contains(rest, "from the peak") != verbose {
+		if !strings.Contains(first, "500 users") || !strings.Contains(first, "30 days") || strings.Contains(rest, "for the peak") != verbose {
 			t.Errorf("got\n%s", &out)
 		}
 	}

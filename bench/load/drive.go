@@ -50,7 +50,7 @@ func (e *Engine) begin(d Drive) error {
 	case d.Window > 0 && d.Rate > 0:
 		return errors.New("load: a drive cannot have both a window and a rate")
 	case d.Visits > 0 && e.setup.Offline.To <= e.setup.Offline.From:
-		return errors.New("load: visits need offline users")
+		return errors.New("load: reconnects need offline users")
 	}
 	if d.To == 0 || d.To > len(e.flows) {
 		d.To = len(e.flows)

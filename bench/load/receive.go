@@ -71,7 +71,7 @@ func (e *Engine) dispatch(i int, f *wire.Frame, now int64) {
 func (e *Engine) onWelcome(i int, f *wire.Frame) {
 	c := &e.conns[i]
 	if c.state != greeting {
-		e.problem("%s was welcomed while %v", e.name(i), c.state)
+		e.problem("%s received a welcome frame while %v", e.name(i), c.state)
 		return
 	}
 	c.state, c.deadline, c.tokenState = draining, 0, tokenWorks
@@ -85,7 +85,7 @@ func (e *Engine) onWelcome(i int, f *wire.Frame) {
 func (e *Engine) onDrained(i int, now int64) {
 	c := &e.conns[i]
 	if c.state != draining {
-		e.problem("%s was drained while %v", e.name(i), c.state)
+		e.problem("%s received a drained frame while %v", e.name(i), c.state)
 		return
 	}
 	if c.channel == 0 {
@@ -151,12 +151,12 @@ func (e *Engine) onSent(i int, f *wire.Frame, now int64) {
 	at, number, ok := e.flowOf(f.ID)
 	if !ok || e.flows[at].conn != int32(i) || string(f.Conversation) != e.users[e.flows[at].to].name {
 		e.book.Stray()
-		e.problem("%s: sent for %q, which it did not send", e.name(i), f.ID)
+		e.problem("%s: received a sent frame for %q, which it did not send", e.name(i), f.ID)
 		return
 	}
 	intended, last, first := e.book.Sent(at, number, f.Order, f.Duplicate && !e.setup.LeadersChange)
 	if !first {
-		e.problem("%s: a second sent for message %d", e.name(i), number)
+		e.problem("%s: received a second sent frame for message %d", e.name(i), number)
 		return
 	}
 	fl := &e.flows[at]
@@ -189,7 +189,7 @@ func (e *Engine) onDeliver(i int, f *wire.Frame, now int64) {
 		r = to.n + int(c.slot)
 	default:
 		e.book.Stray()
-		e.problem("%s: a message from %s to %s", e.name(i), from.name, to.name)
+		e.problem("%s: received an unexpected message from %s to %s", e.name(i), from.name, to.name)
 		return
 	}
 	if string(f.From) != from.name || f.FromDevice != e.conns[fl.conn].number || string(f.Conversation) != peer || !e.intact(at, number, f.Payload) {
@@ -198,7 +198,7 @@ func (e *Engine) onDeliver(i int, f *wire.Frame, now int64) {
 	}
 	intended, ok := e.book.Deliver(at, r, number, f.Order)
 	if !ok {
-		e.problem("%s: message %d from %s a second time, or never sent", e.name(i), number, from.name)
+		e.problem("%s: message %d from %s was delivered twice, or was never sent", e.name(i), number, from.name)
 		return
 	}
 	e.arrived = now
@@ -268,13 +268,13 @@ func (e *Engine) onReceipt(i int, f *wire.Frame, now int64) {
 			e.book.Copy(int(at), e.users[fl.to].n+int(c.slot), f.DeliveredTo, f.ReadTo)
 		}
 		if e.book.Tally().BadReceipts != before {
-			e.problem("%s: a receipt of %s says delivered %d, read %d, %d ranges undelivered; told before were %d and %d, acked %d, read %d",
+			e.problem("%s: a receipt from %s reports delivered %d, read %d, %d ranges undelivered; earlier receipts reported %d and %d; the recipient acked %d and read %d",
 				e.name(i), f.Conversation, f.DeliveredTo, f.ReadTo, f.Undelivered, was.Delivered, was.Read, was.Acked, was.Shown)
 		}
 		return
 	}
 	e.book.Stray()
-	e.problem("%s: a receipt of %q, to whom it sends nothing", e.name(i), f.Conversation)
+	e.problem("%s: received a receipt for %q, a conversation that it does not send to", e.name(i), f.Conversation)
 }
 
 func (e *Engine) onError(i int, f *wire.Frame, now int64) {

@@ -42,7 +42,7 @@ func (c BarChart) Percent(b Bar) float64 {
 // Caption returns the unit, and which direction is better.
 func (c BarChart) Caption() string {
 	unit := cmp.Or(map[string]string{"s": "seconds", "B": "bytes"}[c.Unit], c.Unit)
-	return unit + map[Better]string{Higher: "; more is better", Lower: "; less is better"}[c.Better]
+	return unit + map[Better]string{Higher: "; higher is better", Lower: "; lower is better"}[c.Better]
 }
 
 // phaseBars compares the phases of a result.
@@ -50,8 +50,8 @@ func phaseBars(r *Result) []BarChart {
 	charts := []BarChart{
 		{Title: "Throughput", Unit: "messages/s", Better: Higher},
 		{Title: "Server CPU per message", Unit: "µs", Better: Lower},
-		{Title: "Time until delivered, median", Unit: "ms", Better: Lower},
-		{Title: "Time until delivered, 99th percentile", Unit: "ms", Better: Lower},
+		{Title: "Delivery latency, median", Unit: "ms", Better: Lower},
+		{Title: "Delivery latency, 99th percentile", Unit: "ms", Better: Lower},
 		{Title: "Server memory", Unit: "MB", Better: Lower},
 	}
 	for _, p := range r.Phases {

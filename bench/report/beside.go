@@ -34,7 +34,7 @@ const sameLoad = 0.1
 // SetBeside compares r with the other binary's run, which has the same phases. A fault in that run invalidates r.
 func (r *Result) SetBeside(binary string, other *Result) {
 	r.Beside = &Beside{Binary: binary, Result: other}
-	r.Note("two servers shared the machine, so the latencies and the highest rates are not those of one")
+	r.Note("two servers shared the machine, so latency and maximum throughput are not representative of a single server")
 	for _, why := range other.Invalid {
 		r.Invalidate("beside: %s", why)
 	}
@@ -140,7 +140,7 @@ func (b *Beside) addFigures(add func(name string, at *float64, unit string, bett
 // besideLabel is the same for a phase as for all, because the unit names the phase.
 func besideLabel(name string) string {
 	if strings.HasSuffix(name, "loopRatio") {
-		return "Event loop's time, over that of the other binary"
+		return "Event loop busy time, relative to the other binary"
 	}
-	return "Server CPU, over that of the other binary"
+	return "Server CPU, relative to the other binary"
 }

@@ -101,17 +101,17 @@ func (u NodeUsage) cpu(otherCores float64, nodes []NodeUsage) candidate {
 		contention = max(contention, u.LoopBusy)
 	}
 	if c.share < nearLimit && contention > c.share {
-		c.share, c.subject, c.detail = contention, "the CPU left for "+u.Node, u.describeWait(otherCores)+u.describeSharedWait(nodes)
+		c.share, c.subject, c.detail = contention, "the CPU available to "+u.Node, u.describeWait(otherCores)+u.describeSharedWait(nodes)
 	}
 	return c
 }
 
 func (u NodeUsage) describeWait(otherCores float64) string {
-	const waited = "it waited for a core that other processes used"
+	const waited = "it waited for CPU because of other processes"
 	if otherCores < rivalCores {
-		return fmt.Sprintf("%s or a quota withheld (it got %.2f cores, and waited for %.2f more)", waited, u.Cores, u.CoreWait)
+		return fmt.Sprintf("%s or a CPU quota (it used %.2f cores and waited for %.2f more)", waited, u.Cores, u.CoreWait)
 	}
-	return fmt.Sprintf("%s (they took %.2f cores; it got %.2f, and waited for %.2f more)", waited, otherCores, u.Cores, u.CoreWait)
+	return fmt.Sprintf("%s (other processes used %.2f cores; it used %.2f and waited for %.2f more)", waited, otherCores, u.Cores, u.CoreWait)
 }
 
 // describeSharedWait counts the nodes that have waited at least half as much as u, so that a reader does not blame u alone.
@@ -125,15 +125,15 @@ func (u NodeUsage) describeSharedWait(nodes []NodeUsage) string {
 	if n < 2 {
 		return ""
 	}
-	return fmt.Sprintf("; %d of %d nodes waited like that", n, len(nodes))
+	return fmt.Sprintf("; %d of %d nodes had a similar wait", n, len(nodes))
 }
 
 // candidates charges a loop's busy time to what has caused most of it: the CPU, the disk, or the loop's own work.
 func (u NodeUsage) candidates(otherCores float64, nodes []NodeUsage) []candidate {
 	cpu := u.cpu(otherCores, nodes)
-	loop := candidate{u.Node, ResourceLoop, u.LoopBusy, "the event loop of " + u.Node, "its busiest loop was busy for that share of the time"}
+	loop := candidate{u.Node, ResourceLoop, u.LoopBusy, "the event loop of " + u.Node, "its busiest loop was busy for that percentage of the time"}
 	disk := candidate{u.Node, ResourceDisk, u.LogSyncing, "the disk of " + u.Node,
-		fmt.Sprintf("its log was syncing for %s of the time, %s ms for each sync", percent(u.LogSyncing), Number(u.SyncMs))}
+		fmt.Sprintf("its log was syncing for %s of the time, at %s ms per sync", percent(u.LogSyncing), Number(u.SyncMs))}
 	switch {
 	case cpu.share >= nearLimit:
 		return []candidate{cpu}
@@ -158,19 +158,19 @@ func slowestLink(nodes []NodeUsage, targetMs float64) (c candidate) {
 		if sum > farthest {
 			farthest = sum
 			c = candidate{u.Node, ResourceLinks, roundTrips * slowest / targetMs, "the link from " + u.Node + " to " + peer,
-				fmt.Sprintf("a round trip takes %s ms, a delivery up to two, and the limit is %s ms", Number(slowest), Number(targetMs))}
+				fmt.Sprintf("a round trip takes %s ms, a delivery needs up to two round trips, and the latency limit is %s ms", Number(slowest), Number(targetMs))}
 		}
 	}
 	return c
 }
 
 func (u GeneratorUsage) candidates(targetMs, otherCores float64) []candidate {
-	own := candidate{u.Name, ResourceGenerator, u.LoopBusy, "the " + u.Name + " itself", "its loop was busy for that share of the time"}
+	own := candidate{u.Name, ResourceGenerator, u.LoopBusy, "the " + u.Name + " itself", "its loop was busy for that percentage of the time"}
 	if cpu := (NodeUsage{Cores: u.Cores, CoreLimit: u.CoreLimit, CoreWait: u.CoreWait}).cpu(otherCores, nil); cpu.share > own.share {
 		own.share, own.detail = cpu.share, cpu.detail
 	}
 	link := candidate{u.Name, ResourceLinks, u.RoundTripMs / targetMs, "the link from the " + u.Name + " to the servers",
-		fmt.Sprintf("a round trip takes %s ms, and the limit is %s ms", Number(u.RoundTripMs), Number(targetMs))}
+		fmt.Sprintf("a round trip takes %s ms, and the latency limit is %s ms", Number(u.RoundTripMs), Number(targetMs))}
 	return []candidate{own, link}
 }
 
@@ -198,7 +198,7 @@ func (p *Phase) bottleneck(targetMs float64) Bottleneck {
 	case b.NearLimit:
 		b.Sentence = fmt.Sprintf("The bottleneck in %q is %s, at %s of its limit: %s.", p.Name, c.subject, percent(c.share), c.detail)
 	case len(p.Nodes) == 0:
-		return Bottleneck{Sentence: "The bottleneck is unknown: the servers' figures are missing, because " + cmp.Or(p.ServerUnknown, "a node has restarted") + "."}
+		return Bottleneck{Sentence: "The bottleneck is unknown: server metrics are missing, because " + cmp.Or(p.ServerUnknown, "a node has restarted") + "."}
 	default:
 		b.Sentence = fmt.Sprintf("Nothing is near its limit; the closest is %s, at %s in %q.", c.subject, percent(c.share), p.Name)
 	}
@@ -224,5 +224,5 @@ func (r *Result) FindBottleneck() {
 			chosen = &b
 		}
 	}
-	r.Bottleneck = cmp.Or(chosen, &Bottleneck{Sentence: "The bottleneck is unknown, because no phase has lasted a second."})
+	r.Bottleneck = cmp.Or(chosen, &Bottleneck{Sentence: "The bottleneck is unknown, because every phase was shorter than a second."})
 }

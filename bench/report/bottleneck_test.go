@@ -33,8 +33,8 @@ func TestBottleneckIsTheCause(t *testing.T) {
 			u.Cores, u.CoreLimit, u.LoopBusy, u.LogSyncing = 0.45, 0.5, 1, 1
 			p.delay(0, 2, 90)
 		}, "is the CPU of node 3, at 90%"},
-		"other processes":                   {func(p *Phase) { p.Nodes[0].CoreWait = 1.5 }, "is the CPU left for node 1, at 100%"},
-		"a loop that waits for a core":      {func(p *Phase) { p.Nodes[0].CoreWait, p.Nodes[0].LoopBusy = 0.5, 0.98 }, "is the CPU left for node 1, at 98%"},
+		"other processes":                   {func(p *Phase) { p.Nodes[0].CoreWait = 1.5 }, "is the CPU available to node 1, at 100%"},
+		"a loop that waits for a core":      {func(p *Phase) { p.Nodes[0].CoreWait, p.Nodes[0].LoopBusy = 0.5, 0.98 }, "is the CPU available to node 1, at 98%"},
 		"one waiting thread among many":     {func(p *Phase) { u := &p.Nodes[0]; u.Cores, u.CoreLimit, u.CoreWait = 20, 64, 1 }, "Nothing is near"},
 		"slow disk":                         {func(p *Phase) { p.Nodes[1].LogSyncing = 0.99 }, "is the disk of node 2, at 99%"},
 		"a loop that mostly syncs":          {func(p *Phase) { u := &p.Nodes[1]; u.LoopBusy, u.LoopSyncing, u.LogSyncing = 0.9, 0.6, 0.6 }, "is the disk of node 2, at 90%"},
@@ -45,7 +45,7 @@ func TestBottleneckIsTheCause(t *testing.T) {
 		"a generator at its quota":          {func(p *Phase) { p.Generators[0].CoreLimit = 0.1 }, "is the load generator itself, at 100%"},
 		"a generator that waits for a core": {func(p *Phase) { p.Generators[0].CoreWait = 0.9 }, "is the load generator itself, at 90%"},
 		"a node of 0.9, without a limit":    {func(p *Phase) { p.Nodes[0].CoreLimit = 0 }, "Nothing is near"},
-		"no figures":                        {func(p *Phase) { p.Nodes, p.ServerUnknown = nil, "a node did not answer" }, "unknown: the servers' figures are missing, because a node did not"},
+		"no figures":                        {func(p *Phase) { p.Nodes, p.ServerUnknown = nil, "a node did not answer" }, "unknown: server metrics are missing, because a node did not"},
 	} {
 		p := calmPhase()
 		c.starve(&p)
@@ -73,8 +73,8 @@ func TestBottleneckIsOfTheFirstRateThatFails(t *testing.T) {
 	if err := HTML(&page, &r); err != nil {
 		t.Fatal(err)
 	}
-	top, _, _ := strings.Cut(page.String(), "<h2>Each node")
-	if !strings.Contains(top, "the event loop of node 1") || !strings.Contains(top, "against load") || strings.Contains(top, "<h2>Figures") {
+	top, _, _ := strings.Cut(page.String(), "<h2>Resource usage by node")
+	if !strings.Contains(top, "the event loop of node 1") || !strings.Contains(top, "against load") || strings.Contains(top, "<h2>Metrics") {
 		t.Errorf("the top of the page is %.3000s", top)
 	}
 	if !strings.Contains(page.String(), "Nodes: on other machines") || !strings.Contains(page.String(), "--require &#39;rate&gt;1&#39;") {
@@ -93,14 +93,14 @@ func TestBottleneckExplainsAWaitForACore(t *testing.T) {
 			t.Errorf("got %s\n%q", r.Bottleneck.Sentence, r.nodeRows())
 		}
 	}
-	check("it waited for a core that other processes used (they took 1.42 cores; it got 0.40, and waited for 1.06 more); 2 of 3 nodes waited like that.",
+	check("it waited for CPU because of other processes (other processes used 1.42 cores; it used 0.40 and waited for 1.06 more); 2 of 3 nodes had a similar wait.",
 		"[node 1 0.4 4 1.06 1.42 30%")
 
 	p.OtherCores, p.Nodes[1].CoreWait = 0, 0 // as for nodes on other machines
-	check("that other processes used or a quota withheld (it got 0.40 cores, and waited for 1.06 more).", "[node 1 0.4 4 1.06 30%")
+	check("because of other processes or a CPU quota (it used 0.40 cores and waited for 1.06 more).", "[node 1 0.4 4 1.06 30%")
 
 	p.Nodes[0].CoreWait, p.Generators[0].CoreWait = 0, 0.9
-	check("load generator itself, at 90% of its limit: it waited for a core", "[load generator 0.1 2 0.9 10%")
+	check("load generator itself, at 90% of its limit: it waited for CPU", "[load generator 0.1 2 0.9 10%")
 }
 
 // Without a search or --target-p99, a run tests no target. It must neither miss one nor name one.

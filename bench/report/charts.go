@@ -76,7 +76,7 @@ func charts(r *Result) ([]chart, error) {
 		return nil
 	}
 	for _, c := range []struct{ key, title string }{
-		{"sent", "Send to sent"}, {"deliver", "Send to deliver"}, {"receipt", "Send to receipt"}, {"ping", "Ping to pong"},
+		{"sent", "Send latency"}, {"deliver", "Delivery latency"}, {"receipt", "Receipt latency"}, {"ping", "Ping latency"},
 	} {
 		if err := add(c.title, func() (*plot.Plot, []line) { return byPercentile(r, c.key) }); err != nil {
 			return nil, err
@@ -86,7 +86,7 @@ func charts(r *Result) ([]chart, error) {
 		title, axis string
 		value       func(Second) float64
 	}{
-		{"Accepted", "messages a second", func(s Second) float64 { return s.Rate }},
+		{"Accepted messages", "messages per second", func(s Second) float64 { return s.Rate }},
 		{"CPU of the nodes", "cores", func(s Second) float64 { return s.ServerCores }},
 		{"Resident memory of the nodes", "MB", func(s Second) float64 { return float64(s.Resident) / 1e6 }},
 	} {

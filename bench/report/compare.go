@@ -13,12 +13,12 @@ func Compare(w io.Writer, a, b *Result) error {
 		return fmt.Errorf("report: %s and %s are not the same scenario", a.Scenario, b.Scenario)
 	}
 	var s strings.Builder
-	fmt.Fprintf(&s, "%s: A of %s, B of %s\n\n", a.Scenario, a.Started.Format("2006-01-02 15:04"), b.Started.Format("2006-01-02 15:04"))
+	fmt.Fprintf(&s, "%s: A started at %s, B at %s\n\n", a.Scenario, a.Started.Format("2006-01-02 15:04"), b.Started.Format("2006-01-02 15:04"))
 	if differences := LoadDifferences(a, b); differences != nil {
 		fmt.Fprintf(&s, "The loads differ. In B:\n  %s\n\n", strings.Join(differences, "\n  "))
 	}
 	t := tabwriter.NewWriter(&s, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(t, "\tA\tB\tB over A\t")
+	fmt.Fprintln(t, "\tA\tB\tB / A\t")
 	inA := map[string]Figure{}
 	for _, f := range Figures(a) {
 		inA[f.Name] = f
@@ -47,7 +47,7 @@ func Compare(w io.Writer, a, b *Result) error {
 		}
 	}
 	for _, n := range unfair(a, b) {
-		fmt.Fprintf(&s, "\ncareful: %s", n)
+		fmt.Fprintf(&s, "\nwarning: %s", n)
 	}
 	s.WriteString("\n")
 	_, err := io.WriteString(w, s.String())
@@ -73,7 +73,7 @@ func LoadDifferences(a, b *Result) []string {
 		return r.Part.String()
 	}
 	if share(a) != share(b) {
-		all = append(all, fmt.Sprintf("the result is of %s, not of %s", share(b), share(a)))
+		all = append(all, fmt.Sprintf("the result covers %s, not %s", share(b), share(a)))
 	}
 	bothFinished := a.Incomplete == "" && b.Incomplete == ""    // a run may end before it counts its sessions
 	if all == nil && bothFinished && a.Sessions != b.Sessions { // up to release 0.9, a run could be smaller than its flags
@@ -127,7 +127,7 @@ func setupDifferences(a, b *Result) (out []string) {
 	if a.FileSystem != nil && b.FileSystem != nil {
 		differ("the file system", a.FileSystem.Name, b.FileSystem.Name)
 	}
-	differ("limits lifted", strings.Join(a.Node.Lifted, "; "), strings.Join(b.Node.Lifted, "; "))
+	differ("the list of overridden limits", strings.Join(a.Node.Lifted, "; "), strings.Join(b.Node.Lifted, "; "))
 	differ("the command", flags(a.Command), flags(b.Command))
 	return out
 }
@@ -145,7 +145,7 @@ func unfair(a, b *Result) []string {
 			out = append(out, name+" failed: "+err.Error())
 		}
 		if len(r.Runs) < 3 {
-			out = append(out, name+" has fewer than three runs: its spread is unknown")
+			out = append(out, name+" has fewer than three runs: its run-to-run variation is unknown")
 		}
 	}
 	return out

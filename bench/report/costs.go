@@ -27,11 +27,11 @@ func (r *Result) SetCosts(p CostPhases) {
 	each := func(name string, phase, base Phase, baseCores, n float64) float64 {
 		more := (phase.ServerCores - baseCores) * phase.Seconds
 		if why := cmp.Or(phase.ServerUnknown, base.ServerUnknown, p.Rest.ServerUnknown); why != "" {
-			r.Note("costs.%s is left out, because %s", name, why)
+			r.Note("costs.%s is omitted, because %s", name, why)
 			return 0
 		}
 		if n == 0 || more < leastCPU {
-			r.Note("costs.%s is left out: its phase does not stand out from the server's other work; raise --during or the load", name)
+			r.Note("costs.%s is omitted: its CPU usage was too small to distinguish from the server's other work; raise --during or the load", name)
 			return 0
 		}
 		return 1e6 * more / n
@@ -48,7 +48,7 @@ func (r *Result) SetCosts(p CostPhases) {
 
 	t := p.Traffic
 	if c.VisitMicros == 0 || c.PushMicros == 0 && t.Pushes > 0 {
-		r.Note("costs.deliveryMicros is left out, because it is what the other costs leave")
+		r.Note("costs.deliveryMicros is omitted, because it is derived from other costs that are missing")
 		return
 	}
 	others := rest + (float64(t.Visits)*c.VisitMicros+float64(t.Pushes)*c.PushMicros)/1e6/t.Seconds

@@ -103,17 +103,17 @@ func figures(r *Result) []place {
 	add("p99Ratio", &r.P99Ratio, "times", Lower)
 	add("restart.seconds", &r.Restart.Seconds, "s", Lower)
 	add("restart.movedPerSecond", &r.Restart.MovedPerSecond, "/s", Higher)
-	add("restart.mostShares", &r.Restart.MostShares, "shares", Lower)
+	add("restart.mostShares", &r.Restart.MostShares, "times the mean", Lower)
 	add("restart.worstP99Ms", &r.Restart.WorstP99Ms, "ms", Lower)
 	add("restart.p50Ratio", &r.Restart.P50Ratio, "times", Lower)
 	add("crash.clients", &r.Crash.Clients, "", Neither)
 	add("crash.medianAwaySeconds", &r.Crash.MedianAwaySeconds, "s", Lower)
 	add("crash.longestAwaySeconds", &r.Crash.LongestAwaySeconds, "s", Lower)
-	add("crash.mostShares", &r.Crash.MostShares, "shares", Lower)
+	add("crash.mostShares", &r.Crash.MostShares, "times the mean", Lower)
 	add("crash.othersWorstP99Ms", &r.Crash.OthersWorstP99Ms, "ms", Lower)
 	add("moveSeconds", &r.MoveSeconds, "s", Lower)
 	add("movedReplicas", &r.MovedReplicas, "", Lower)
-	add("movedRatio", &r.MovedRatio, "times the least", Lower)
+	add("movedRatio", &r.MovedRatio, "times the minimum", Lower)
 	member("activeMember", &r.ActiveMember)
 	member("hibernatingMember", &r.HibernatingMember)
 	member("offlineMember", &r.OfflineMember)
@@ -192,12 +192,12 @@ func phaseNumbers() []phaseNumber {
 		{"sync mean ms", func(p *Phase) float64 { return p.SyncMeanMs }},
 		{"checkpoints", func(p *Phase) float64 { return p.Checkpoints }},
 		{"activations", func(p *Phase) float64 { return p.Activations }},
-		{"visits", func(p *Phase) float64 { return float64(p.Visits) }},
+		{"reconnects", func(p *Phase) float64 { return float64(p.Visits) }},
 		{"pushes", func(p *Phase) float64 { return float64(p.Pushes) }},
-		{"collections", func(p *Phase) float64 { return p.Collections }},
-		{"longest pause ms", func(p *Phase) float64 { return p.MaxPauseMs }},
+		{"garbage collections", func(p *Phase) float64 { return p.Collections }},
+		{"longest GC pause ms", func(p *Phase) float64 { return p.MaxPauseMs }},
 		{"refused", func(p *Phase) float64 { return float64(p.Refused) }},
-		{"settled in s", func(p *Phase) float64 { return p.SettleSeconds }},
+		{"time to settle s", func(p *Phase) float64 { return p.SettleSeconds }},
 	}
 }
 
@@ -211,6 +211,6 @@ func phaseQuantiles() []phaseQuantile {
 		{"hello to drained", func(p *Phase) *latency.Quantiles { return p.HelloMs }},
 		{"dial to drained", func(p *Phase) *latency.Quantiles { return p.VisitMs }},
 		{"ping", func(p *Phase) *latency.Quantiles { return p.PingMs }},
-		{"generator late", func(p *Phase) *latency.Quantiles { return p.LateMs }},
+		{"generator lag", func(p *Phase) *latency.Quantiles { return p.LateMs }},
 	}
 }

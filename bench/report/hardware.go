@@ -49,7 +49,7 @@ func (r *Result) nodeRows() (rows [][]string) {
 func (p *Phase) usageRows(bottleneck string) [][]string {
 	const otherCoresColumn = 4
 	rows := [][]string{{
-		p.Name, "cores used", "core limit", "cores waited for", "cores of other processes", "busiest event loop", "log syncing", "one sync", "longest round trip",
+		p.Name, "cores used", "core limit", "threads waiting for CPU", "cores of other processes", "busiest event loop", "log syncing", "mean sync time", "longest round trip",
 	}}
 	for _, u := range p.Nodes {
 		longest := 0.0

@@ -42,7 +42,7 @@ func loadChart(r *Result) ([]chart, error) {
 	}
 
 	p := plot.New()
-	p.X.Label.Text, p.Y.Label.Text = "deliveries a second, as offered", "ms"
+	p.X.Label.Text, p.Y.Label.Text = "offered load, deliveries per second", "ms"
 	p.Y.Scale, p.Y.Tick.Marker = plot.LogScale{}, decades{}
 	legend := []legendEntry{{"p50", cssColour(colours()[0])}, {"p99", cssColour(colours()[1])}}
 	for i, l := range lines {
@@ -58,5 +58,5 @@ func loadChart(r *Result) ([]chart, error) {
 	if err != nil {
 		return nil, fmt.Errorf("report: chart of latency against load: %w", err)
 	}
-	return []chart{{Title: "Time until delivered, against load", SVG: svg, Legend: legend}}, nil
+	return []chart{{Title: "Delivery latency against load", SVG: svg, Legend: legend}}, nil
 }

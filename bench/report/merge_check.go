@@ -75,7 +75,7 @@ func inOrder(files []File) ([]File, error) {
 		if f.isPart() {
 			parts = append(parts, f)
 		} else {
-			fail("%s is foreign: its run had no --part", f.Name)
+			fail("%s is not a part: it was run without --part", f.Name)
 		}
 	}
 	if len(parts) == 0 {
@@ -86,7 +86,7 @@ func inOrder(files []File) ([]File, error) {
 	ordered := make([]File, typical.Part.Of)
 	for _, f := range parts {
 		if differences := f.foreignTo(typical); differences != nil {
-			fail("%s in %s is foreign to %s: %s", f.Part, f.Name, typical.Name, strings.Join(differences, "; "))
+			fail("%s in %s is not from the same run as %s: %s", f.Part, f.Name, typical.Name, strings.Join(differences, "; "))
 		} else if first := ordered[f.Part.Index-1]; first.Result != nil {
 			fail("%s is repeated, in %s and %s", f.Part, first.Name, f.Name)
 		} else {
@@ -111,7 +111,7 @@ func inOrder(files []File) ([]File, error) {
 
 	for _, f := range ordered {
 		if !slices.EqualFunc(f.Phases, typical.Phases, func(a, b Phase) bool { return a.Name == b.Name && a.Histograms != nil }) {
-			fail("%s in %s is foreign to %s: it has other phases, or lacks their histograms", f.Part, f.Name, typical.Name)
+			fail("%s in %s is not from the same run as %s: it has different phases, or lacks their histograms", f.Part, f.Name, typical.Name)
 		}
 	}
 	return ordered, errors.Join(errs...)

@@ -100,17 +100,17 @@ func TestMergeLeavesOutNoPart(t *testing.T) {
 // A merge of the wrong files would give figures of a run that never was.
 func TestMergeNamesTheWrongPart(t *testing.T) {
 	for want, spoil := range map[string]func(f []File){
-		"part 2/3 is repeated, in 2.json and 3.json\npart 3/3 is missing": func(f []File) { f[2].Part.Index = 2 },
-		"part 2/3 in 2.json is late: it was ready 7 s":                    func(f []File) { f[1].Part.LateSeconds, f[1].Part.Cluster = 7, "" },
-		"part 1/3 in 1.json is foreign to 2.json: --start-at is":          func(f []File) { f[0].Part.StartAt = time.Unix(2000, 0) },
-		"part 3/3 in 3.json is foreign to 1.json: --rate is 60, not 30":   func(f []File) { f[2].Load["--rate"] = "60" },
-		"the cluster is other, not c":                                     func(f []File) { f[2].Part.Cluster = "other" },
-		"the scenario is idle, not peak":                                  func(f []File) { f[2].Scenario = "idle" },
-		"part 3/4 in 3.json is foreign":                                   func(f []File) { f[2].Part.Of = 4 },
-		"2.json is foreign: its run had no --part":                        func(f []File) { f[1].Part = nil },
-		"3.json is foreign: its run":                                      func(f []File) { f[2].Part.Index = -1 },
-		"part 2/3 in 2.json ended early: a signal":                        func(f []File) { f[1].Incomplete = "a signal" },
-		"it has other phases":                                             func(f []File) { f[1].Phases = nil },
+		"part 2/3 is repeated, in 2.json and 3.json\npart 3/3 is missing":             func(f []File) { f[2].Part.Index = 2 },
+		"part 2/3 in 2.json is late: it was ready 7 s":                                func(f []File) { f[1].Part.LateSeconds, f[1].Part.Cluster = 7, "" },
+		"part 1/3 in 1.json is not from the same run as 2.json: --start-at is":        func(f []File) { f[0].Part.StartAt = time.Unix(2000, 0) },
+		"part 3/3 in 3.json is not from the same run as 1.json: --rate is 60, not 30": func(f []File) { f[2].Load["--rate"] = "60" },
+		"the cluster is other, not c":                                                 func(f []File) { f[2].Part.Cluster = "other" },
+		"the scenario is idle, not peak":                                              func(f []File) { f[2].Scenario = "idle" },
+		"part 3/4 in 3.json is not from the same run":                                 func(f []File) { f[2].Part.Of = 4 },
+		"2.json is not a part: it was run without --part":                             func(f []File) { f[1].Part = nil },
+		"3.json is not a part: it was run":                                            func(f []File) { f[2].Part.Index = -1 },
+		"part 2/3 in 2.json ended early: a signal":                                    func(f []File) { f[1].Incomplete = "a signal" },
+		"it has different phases":                                                     func(f []File) { f[1].Phases = nil },
 	} {
 		files := threeParts(t)
 		spoil(files)

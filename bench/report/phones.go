@@ -105,6 +105,6 @@ func (r *Result) requireTarget() {
 	if r.Incomplete == "" && (foundNone(*r) || slices.ContainsFunc(r.Runs, foundNone)) {
 		target := fmt.Sprintf("a p99 under %s ms", Number(r.targetMs()))
 		r.Missed = append(r.Missed, target)
-		r.MissedBecause = append(r.MissedBecause, "no rate that was tried holds "+target+"; --target-p99 sets that latency")
+		r.MissedBecause = append(r.MissedBecause, "none of the tested rates achieved "+target+"; set the target with --target-p99")
 	}
 }

@@ -22,14 +22,14 @@ var requirementForm = regexp.MustCompile(`^\s*([\w.]+)\s*(<=|>=|==|<|>)\s*(\S+)\
 func ParseRequirement(text string) (Requirement, error) {
 	parts := requirementForm.FindStringSubmatch(text)
 	if parts == nil {
-		return Requirement{}, fmt.Errorf("it must be a figure, one of < <= == >= >, and a number, in quotes: %q", "deliverMs.p99<100")
+		return Requirement{}, fmt.Errorf("must be a metric, an operator (< <= == >= >) and a number, in quotes, such as %q", "deliverMs.p99<100")
 	}
 	bound, err := strconv.ParseFloat(parts[3], 64)
 	if err != nil || math.IsNaN(bound) {
 		return Requirement{}, fmt.Errorf("%q is not a number", parts[3])
 	}
 	if _, _, known := lookUp(&Result{}, parts[1]); !known {
-		return Requirement{}, fmt.Errorf("the JSON has no figure %s", parts[1])
+		return Requirement{}, fmt.Errorf("the JSON result has no metric %s", parts[1])
 	}
 	return Requirement{strings.TrimSpace(text), parts[1], parts[2], bound}, nil
 }
@@ -116,7 +116,7 @@ func (q Requirement) testRatio(name string, before, after float64) error {
 		}
 		ratio = 1
 	}
-	return q.test(name+", new over old,", ratio)
+	return q.test(name+" (new / old)", ratio)
 }
 
 func (q Requirement) test(name string, v float64) error {

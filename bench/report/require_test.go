@@ -16,8 +16,8 @@ func TestRequirements(t *testing.T) {
 		"deliverMs.p99<100": "<nil>", "deliverMs.p99 <= 50": "<nil>", "tally.refused==0": "<nil>", "lostConnections<1": "<nil>", "phases.0.rate>=10": "<nil>",
 		"deliverMs.p99<50": "deliverMs.p99 is 50, and must be < 50", "deliverMs.p99>50": "must be > 50",
 		"sentMs.p99<100": "not measured", "direct.deliveryMicros<100": "not measured", "phases.1.refused==0": "not measured", "phases.0.residentBytes<9": "not measured",
-		"deliverMs.p98<1": "no figure", "deliverMs<1": "no figure", "scenario<1": "no figure", "rate.x.y<1": "no figure", "phases..rate<1": "no figure",
-		"rate": "must be a figure", "rate<fast": "not a number", "rate<NaN": "not a number",
+		"deliverMs.p98<1": "no metric", "deliverMs<1": "no metric", "scenario<1": "no metric", "rate.x.y<1": "no metric", "phases..rate<1": "no metric",
+		"rate": "must be a metric", "rate<fast": "not a number", "rate<NaN": "not a number",
 	} {
 		q, err := ParseRequirement(text)
 		if err == nil {
@@ -66,7 +66,7 @@ func TestPageOpensWithTheResult(t *testing.T) {
 		t.Fatal(err)
 	}
 	top, _, _ := strings.Cut(b.String(), "<table")
-	if !strings.Contains(top, "900 ms, at second 3") || strings.Count(top, `"chart"><svg`) != 4 || !strings.Contains(top, "node 2 stops") || strings.Contains(top, "more is better") || strings.Contains(top, "<b>") {
+	if !strings.Contains(top, "900 ms, at second 3") || strings.Count(top, `"chart"><svg`) != 4 || !strings.Contains(top, "node 2 stops") || strings.Contains(top, "higher is better") || strings.Contains(top, "<b>") {
 		t.Errorf("the page begins with %.3000s", top)
 	}
 	hasBar := strings.Contains(top, "stroke:"+strings.ToUpper(cssColour(backgroundColours[Collection])))

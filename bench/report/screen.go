@@ -48,9 +48,9 @@ func Screen(w io.Writer, r *Result) error {
 		fmt.Fprintln(&b, "note:", note)
 	}
 	if len(notes) > screenNotes {
-		fmt.Fprintf(&b, "These are %d of %d notes.\n", screenNotes, len(notes))
+		fmt.Fprintf(&b, "Showing %d of %d notes.\n", screenNotes, len(notes))
 	}
-	fmt.Fprintf(&b, "%s\n--verbose, --html and --json give every figure and note.\n\n%s\n", r.Coverage(), r.verdict())
+	fmt.Fprintf(&b, "%s\nUse --verbose, --html or --json to see all metrics and notes.\n\n%s\n", r.Coverage(), r.verdict())
 	_, err := io.WriteString(w, b.String())
 	return err
 }
@@ -71,7 +71,7 @@ func writeSteps(w io.Writer, r *Result) {
 		return
 	}
 	for _, p := range slices.Concat(steps[max(0, len(steps)-screenSteps):], trials[:min(len(trials), screenSteps)]) {
-		fmt.Fprintf(w, "  %s\t%.0f deliveries a second, 99%% within %s ms\n", p.Name, p.DeliveriesPerSecond, Number(p.DeliverMs.P99))
+		fmt.Fprintf(w, "  %s\t%.0f deliveries per second, p99 %s ms\n", p.Name, p.DeliveriesPerSecond, Number(p.DeliverMs.P99))
 	}
 	fmt.Fprintf(w, "\nIn %s:\n", steps[len(steps)-1].Name)
 }
@@ -106,7 +106,7 @@ func readable(v float64, unit string) (number, readableUnit string) {
 		}
 		unit = units[0] + per
 	} else if unit == "/s" {
-		unit = "a second"
+		unit = "per second"
 	}
 	return Number(v), unit
 }

@@ -90,7 +90,7 @@ func (p *Phase) values(figure string) []stepValue {
 	case stepUsage.MatchString(figure):
 		v, measured, _ := lookUp(p, figure)
 		if !measured || p.ServerUnknown != "" {
-			return []stepValue{{step: p.Name, unknown: cmp.Or(p.ServerUnknown, "the server did not give it")}}
+			return []stepValue{{step: p.Name, unknown: cmp.Or(p.ServerUnknown, "the server did not report it")}}
 		}
 		return []stepValue{{step: p.Name, value: v}}
 	case stepLatency.MatchString(figure):
@@ -114,7 +114,7 @@ func (p *Phase) latencies(figure, withWarmUp string) []stepValue {
 	case measured:
 		s.value = v
 	case offered[kind] > 0:
-		s.unknown = "the step had nothing to time"
+		s.unknown = "the step has no latency samples"
 	default:
 		s.uncovered = true
 	}

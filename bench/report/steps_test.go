@@ -63,7 +63,7 @@ func TestBoundsHoldForEveryStep(t *testing.T) {
 			t.Errorf("%s: got %v, want %s", c.bound, err, c.want)
 		}
 	}
-	if got := ramp(5000, 5).Summary(); !strings.Contains(got, "in mixed-20, 99% took up to 5,000 ms") {
+	if got := ramp(5000, 5).Summary(); !strings.Contains(got, "in mixed-20 the p99 was 5,000 ms") {
 		t.Errorf("the verdict hides the slow step: %s", got)
 	}
 }
@@ -71,7 +71,7 @@ func TestBoundsHoldForEveryStep(t *testing.T) {
 // compare tests each step too, and a count of 0 in both runs is both none and as many as before.
 func TestRatios(t *testing.T) {
 	for bound, want := range map[string]string{
-		"deliverMs.p99<1.2": "in mixed-20, new over old, is 1000", "lostConnections==0": "<nil>", "lostConnections==1": "<nil>", "lostConnections>1": "is 1",
+		"deliverMs.p99<1.2": "in mixed-20 (new / old) is 1000", "lostConnections==0": "<nil>", "lostConnections==1": "<nil>", "lostConnections>1": "is 1",
 	} {
 		if err := requirement(t, bound).CheckRatio(ramp(5, 5), ramp(5000, 5)); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: got %v, want %s", bound, err, want)

@@ -14,7 +14,7 @@ func (r *Result) Summary() string {
 	var account string
 	switch {
 	case t.Wrong() > 0:
-		return fmt.Sprintf("The run failed: its %s accepted messages have %s faults, of which %d are missing, %d duplicated and %d out of order.",
+		return fmt.Sprintf("The run failed: among %s accepted messages there were %s errors, including %d missing, %d duplicated and %d out of order.",
 			count(t.Accepted), count(t.Wrong()), t.Missing, t.Duplicates, t.OutOfOrder)
 	case r.Incomplete != "":
 		why, _, _ := strings.Cut(r.Incomplete, "\n") // further errors may follow
@@ -38,18 +38,18 @@ func (r *Result) Summary() string {
 	}
 	if len(r.Missed) > 0 {
 		if !r.Valid {
-			return account + ", but the figures are not valid, and the run missed " + strings.Join(r.Missed, " and ") + "."
+			return account + ", but the measurements are not valid, and the run missed " + strings.Join(r.Missed, " and ") + "."
 		}
 		return account + ", but the run missed " + strings.Join(r.Missed, " and ") + "."
 	}
 	if !r.Valid {
-		return account + ", but the figures are not valid."
+		return account + ", but the measurements are not valid."
 	}
 	if main := r.mainFigure(); main != "" {
 		account += "; " + main
 	}
 	if s := r.slowestStep(); r.DeliverMs != nil && s.value > 2*r.DeliverMs.P99 {
-		account += fmt.Sprintf("; but in %s, 99%% took up to %s ms", s.step, Number(s.value))
+		account += fmt.Sprintf("; however, in %s the p99 was %s ms", s.step, Number(s.value))
 	}
 	if len(r.Met) > 0 {
 		account += "; the run met " + strings.Join(r.Met, " and ")
@@ -66,26 +66,26 @@ var mainFigures = map[string]string{
 
 func (r *Result) mainFigure() string {
 	if b := r.Beside; b != nil && b.CPURatio > 0 {
-		return fmt.Sprintf("the server took %.2f times the CPU of %s", b.CPURatio, b.Binary)
+		return fmt.Sprintf("the server used %.2f times the CPU of %s", b.CPURatio, b.Binary)
 	}
 	if c := r.Crash; c.Clients > 0 {
-		return fmt.Sprintf("the dead node's %s clients were back within %s s, and in the others' worst second, 99%% took at most %s ms",
+		return fmt.Sprintf("the killed node's %s clients reconnected within %s s, and the other clients' worst one-second p99 was %s ms",
 			Number(c.Clients), Number(c.LongestAwaySeconds), Number(c.OthersWorstP99Ms))
 	}
 	if r.Browsers != nil && r.DeliverMs != nil {
-		return fmt.Sprintf("with %s browsers on simulated sockets, 99%% took at most %s ms, and the event loops were busy %.0f%% of the time",
+		return fmt.Sprintf("with %s browsers on simulated sockets, the p99 delivery latency was %s ms, and the event loops were busy %.0f%% of the time",
 			count(uint64(r.Sessions)), Number(r.DeliverMs.P99), r.Browsers.LoopBusyPercent)
 	}
 	if r.HighestRate > 0 {
-		return fmt.Sprintf("up to %s deliveries a second, 99%% take less than %s ms", Number(r.HighestRate), Number(r.targetMs()))
+		return fmt.Sprintf("the maximum throughput is %s deliveries per second at a p99 under %s ms", Number(r.HighestRate), Number(r.targetMs()))
 	}
 	if r.Population != "" && r.DeliverMs != nil {
-		text := fmt.Sprintf("at %.0f deliveries a second, 99%% took at most %s ms", r.DeliveriesPerSecond, Number(r.DeliverMs.P99))
+		text := fmt.Sprintf("the p99 latency at %.0f deliveries per second was %s ms", r.DeliveriesPerSecond, Number(r.DeliverMs.P99))
 		if len(r.Phases) > 1 {
 			text = "in the last phase of traffic, " + text
 		}
 		if r.ServerCores > 0 {
-			text += fmt.Sprintf(", on %s cores", Number(r.ServerCores))
+			text += fmt.Sprintf(", using %s cores", Number(r.ServerCores))
 		}
 		return text
 	}
@@ -108,7 +108,7 @@ func (r *Result) Coverage() string {
 	case 0:
 		return ""
 	case 1:
-		return "Server figures are those of one node."
+		return "Server metrics are from one node."
 	}
-	return fmt.Sprintf("Server figures are sums over %d nodes.", r.Nodes)
+	return fmt.Sprintf("Server metrics are summed over %d nodes.", r.Nodes)
 }

@@ -68,7 +68,7 @@ func phases(b *strings.Builder, all []Phase) {
 // ending writes the message tally and the verdict.
 func ending(b *strings.Builder, r *Result) {
 	t := r.Tally
-	fmt.Fprintf(b, "\n%d sent, %d accepted, %d refused permanently, %d delivered, %d receipted by %d receipts\n",
+	fmt.Fprintf(b, "\n%d sent, %d accepted, %d refused permanently, %d delivered, %d confirmed by %d receipts\n",
 		t.Sent, t.Accepted, t.Refused, t.Delivered, t.Receipted, t.Receipts)
 	fmt.Fprintf(b, "%d missing, %d duplicates, %d out of order, %d never sent, %d bad receipts, %d unanswered, %d without a receipt, %d corrupt\n",
 		t.Missing, t.Duplicates, t.OutOfOrder, t.Phantoms, t.BadReceipts, t.Unanswered, t.Unreceipted, t.Corrupt)
@@ -104,10 +104,10 @@ func ending(b *strings.Builder, r *Result) {
 	}
 	b.WriteString("\n")
 	if r.Beside != nil && r.Beside.Result != nil {
-		fmt.Fprintf(b, "beside node %s (%s)\n", r.Beside.Result.Node.Version, r.Beside.Result.Node.Go)
+		fmt.Fprintf(b, "compared with node %s (%s)\n", r.Beside.Result.Node.Version, r.Beside.Result.Node.Go)
 	}
 	for _, l := range r.Node.Lifted {
-		fmt.Fprintf(b, "limit lifted: %s\n", l)
+		fmt.Fprintf(b, "limit overridden: %s\n", l)
 	}
 	for _, s := range r.Node.Set {
 		fmt.Fprintf(b, "set: %s\n", s)

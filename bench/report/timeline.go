@@ -39,13 +39,13 @@ func timelineCharts(all []Moment, stops []Stop, background backgroundBars) (out 
 		logarithmic bool
 		curves      []curve
 	}{
-		{"Per second", false, []curve{
+		{"Throughput per second", false, []curve{
 			{"deliveries", func(m Moment) float64 { return m.Deliveries }},
 			{"accepted messages", func(m Moment) float64 { return m.Rate }},
-			{"visits", func(m Moment) float64 { return m.Visits }},
+			{"reconnects", func(m Moment) float64 { return m.Visits }},
 		}},
-		{"Time until delivered, ms", true, []curve{{"p50", func(m Moment) float64 { return m.P50Ms }}, {"p99", func(m Moment) float64 { return m.P99Ms }}}},
-		{"Errors: refused sends, lost connections and failed attempts to connect", false, []curve{{"", func(m Moment) float64 { return float64(m.Errors) }}}},
+		{"Delivery latency, ms", true, []curve{{"p50", func(m Moment) float64 { return m.P50Ms }}, {"p99", func(m Moment) float64 { return m.P99Ms }}}},
+		{"Errors: refused sends, lost connections and failed connection attempts", false, []curve{{"", func(m Moment) float64 { return float64(m.Errors) }}}},
 		{"Connections", false, []curve{{"", func(m Moment) float64 { return float64(m.Connections) }}}},
 	} {
 		lines, highest := timelineLines(all, c.curves, c.logarithmic)

@@ -58,21 +58,21 @@ func (*Browsers) Name() string { return "browsers" }
 
 // Doc of the scenario.
 func (*Browsers) Doc() string {
-	return "many browsers on one node, with simulated sockets; then nearly all leave at once"
+	return "many browser clients on one node, using simulated sockets, followed by a mass disconnect"
 }
 
 // Flags of the scenario.
 func (b *Browsers) Flags(fs *flag.FlagSet) {
 	fs.IntVar(&b.Sessions, "sessions", 1_000_000, "sessions, one per user; from 100 to 8,000,000")
-	fs.IntVar(&b.Stay, "stay", 2000, "sessions that go on sending while the others leave; at most a fifth of all")
-	fs.Float64Var(&b.Rate, "rate", 300, "deliveries a second")
-	fs.DurationVar(&b.During, "during", time.Minute, "length of the phase of traffic")
-	fs.DurationVar(&b.Rest, "rest", 30*time.Second, "length of each step without messages, and of the traffic after the last session has left; the figures of a heartbeat need at least one")
-	fs.DurationVar(&b.Warm, "warm", 0, "measure nothing until the node has run this long, connecting included")
+	fs.IntVar(&b.Stay, "stay", 2000, "sessions that keep sending during the mass disconnect; at most 20% of all sessions")
+	fs.Float64Var(&b.Rate, "rate", 300, "deliveries per second")
+	fs.DurationVar(&b.During, "during", time.Minute, "duration of the traffic phase")
+	fs.DurationVar(&b.Rest, "rest", 30*time.Second, "duration of each idle phase, and of the traffic after the mass disconnect; heartbeat metrics need at least one heartbeat in this time")
+	fs.DurationVar(&b.Warm, "warm", 0, "start measuring only after the node has run this long, including the time to connect the clients")
 	fs.StringVar(&b.Accounts, "accounts", "bench-accounts", "keep the accounts and their tokens in this `directory`, for later runs of the same command")
-	fs.BoolVar(&b.CountsOnly, "counts-only", false, "allow a late generator, for a test on a busy machine; the report notes it")
-	fs.BoolVar(&b.RestartOne, "restart-one", false, "with --nodes 3: in one more phase of traffic, one node gets SIGTERM and starts again")
-	fs.BoolVar(&b.KillOne, "kill-one", false, "with --nodes 3: in one more phase of traffic, one node gets SIGKILL, and its clients go to the others")
+	fs.BoolVar(&b.CountsOnly, "counts-only", false, "keep the run valid even if the load generator lags, for tests on a busy machine; the report then includes a note")
+	fs.BoolVar(&b.RestartOne, "restart-one", false, "with --nodes 3: add a traffic phase in which one node is stopped with SIGTERM and restarted")
+	fs.BoolVar(&b.KillOne, "kill-one", false, "with --nodes 3: add a traffic phase in which one node is killed with SIGKILL and its clients reconnect to the other nodes")
 }
 
 // Settings of the node.
@@ -90,7 +90,7 @@ func (b *Browsers) Validate() error {
 	f.rate(b.Rate)
 	f.durations(b.During, b.Warm)
 	f.check(b.Rest > 0, "rest: %v must be positive", b.Rest)
-	f.check(b.Accounts != "", "accounts: must name a directory")
+	f.check(b.Accounts != "", "accounts: must be a directory path")
 	f.check(!b.KillOne || !b.RestartOne, "kill-one: cannot be combined with --restart-one, which leaves that node without clients")
 	return f.err()
 }
@@ -102,9 +102,9 @@ func (b *Browsers) stayers() int { return min(b.Stay, b.Sessions/10*2) }
 func (b *Browsers) Run(ctx context.Context, env *Env) (_ *report.Result, err error) {
 	r := env.newResult(b.Name())
 	r.Browsers = &report.Browsers{SimulatedSockets: true}
-	r.Note("the sockets are simulated: no figure includes the kernel's memory for a socket, or its CPU for a read or a write")
+	r.Note("the sockets are simulated: the results exclude the kernel's socket memory and its CPU time for reads and writes")
 	if b.CountsOnly {
-		r.Note("--counts-only is given: the times may be those of the generator, not of the node")
+		r.Note("--counts-only is set: the latencies may reflect the load generator rather than the node")
 	}
 
 	tokens, err := os.Open(filepath.Join(b.kept, keptTokens))
@@ -133,7 +133,7 @@ func (b *Browsers) Run(ctx context.Context, env *Env) (_ *report.Result, err err
 
 	r.MaxAnonymousBytes = float64(memory.peak.Load())
 	if r.LostConnections > 0 {
-		r.Invalidate("the node did not hold all sessions: %d connections were lost", r.LostConnections)
+		r.Invalidate("the node did not keep all sessions connected: %d connections were lost", r.LostConnections)
 	}
 	return r, cmp.Or(memory.stop(), err)
 }
@@ -219,7 +219,7 @@ func (b *Browsers) measureIdle(ctx context.Context, w *World, r *report.Result) 
 		f.GarbagePerHeartbeat = (after.metrics[metricAllocated] - before.metrics[metricAllocated]) / f.Heartbeats
 		f.HeartbeatMicros = float64((after.process.CPU - before.process.CPU).Microseconds()) / f.Heartbeats
 	} else {
-		r.Note("the figures of a heartbeat are left out: no heartbeat fell into the rest; raise --rest")
+		r.Note("heartbeat metrics are omitted: no heartbeat occurred during the idle phase; raise --rest")
 	}
 	if f.IdleHeapBytes, err = collectedHeap(ctx, w.env.Node); err != nil {
 		return err
@@ -330,7 +330,7 @@ func (b *Browsers) measureRestart(ctx context.Context, w *World, r *report.Resul
 	if !b.RestartOne {
 		return nil
 	}
-	w.env.unobserved = "a node restarts"
+	w.env.unobserved = "a node was restarted"
 	defer func() { w.env.unobserved = "" }()
 
 	others, quiet := w.env.Node.Others, r.Phases[len(r.Phases)-1]
@@ -389,7 +389,7 @@ func (b *Browsers) measureLeaving(ctx context.Context, w *World, r *report.Resul
 	r.Phases = append(r.Phases, p)
 	f.StayersShedSends, f.StayersLongestWaitMs = float64(p.Refused), p.LongestWait()
 	if gone.IsZero() {
-		r.Invalidate("the node still held sessions %v after their clients had left", s.Most)
+		r.Invalidate("the node still had sessions %v after their clients had disconnected", s.Most)
 		return nil
 	}
 	f.Left, f.LeaveSeconds = float64(b.Sessions-b.stayers()), gone.Sub(began).Seconds()

@@ -82,7 +82,7 @@ func (b *Browsers) PrepareData(ctx context.Context, cfg target.SelfConfig, progr
 	if b.kept, err = b.keptFolder(cfg); err != nil {
 		return "", fmt.Errorf("accounts: %w", err)
 	}
-	fmt.Fprintf(progress, "note: the accounts and their tokens stay in %s, for later runs of this command; delete that folder when you are done\n", b.Accounts)
+	fmt.Fprintf(progress, "note: the accounts and their tokens are kept in %s for later runs of this command; delete that directory when you are done\n", b.Accounts)
 	file, err := os.OpenFile(filepath.Join(b.kept, keptTokens), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return "", fmt.Errorf("accounts: %w", err)

@@ -17,7 +17,7 @@ func (b *Browsers) measureCrash(ctx context.Context, w *World, r *report.Result)
 	if !b.KillOne {
 		return nil
 	}
-	w.env.unobserved = "a node is killed"
+	w.env.unobserved = "a node was killed"
 	defer func() { w.env.unobserved = "" }()
 
 	nodes := w.env.Node.All()

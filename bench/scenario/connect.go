@@ -105,7 +105,7 @@ func (w *World) wait(ctx context.Context, what string, timeout time.Duration, so
 			return st, fmt.Errorf("%s: %d of %d devices cannot connect: %s", what, st.Wanted-st.Live, st.Wanted, st.Failure)
 		}
 		if time.Since(began) > timeout {
-			return st, fmt.Errorf("%s: not done within %v; %d of %d connected, %d messages open; %s",
+			return st, fmt.Errorf("%s: not done within %v; %d of %d connected, %d messages outstanding; %s",
 				what, timeout, st.Live, st.Wanted, st.Open, strings.Join(st.Problems, "; "))
 		}
 		if err := pass(ctx, poll); err != nil {

@@ -145,7 +145,7 @@ func (e *Env) Build(ctx context.Context, c ConnKind, groups ...Cohort) (*World, 
 	if err != nil {
 		return nil, err
 	}
-	e.Printf("%d devices made in %.1f s", w.devs, time.Since(begin).Seconds())
+	e.Printf("%d devices created in %.1f s", w.devs, time.Since(begin).Seconds())
 	setups, err := w.setups(c, made)
 	if err != nil {
 		return nil, err
@@ -226,7 +226,7 @@ func (e *Env) workers(devices int) (int, error) {
 		n = max(n, (devices+probes+room-1)/room)
 	}
 	if n > 1 && e.Spawn == nil {
-		return 0, fmt.Errorf("scenario: %d devices need %d processes, and there is no way to start one", devices, n)
+		return 0, fmt.Errorf("scenario: %d devices need %d processes, but worker processes cannot be started", devices, n)
 	}
 	if e.Workers > workersMax {
 		return 0, fmt.Errorf("workers: %d must be at most %d", e.Workers, workersMax)

@@ -46,12 +46,12 @@ func (w *World) Finish(ctx context.Context, r *report.Result) error {
 	r.Account(load.Merge(replies).Tally)
 	describeClients(r, load.Sum(replies))
 	if w.rate > 0 && w.rate < 1e5 {
-		r.Note("the server's rate-sends limits each device to %.0f sends a second", w.rate)
+		r.Note("the server's rate-sends limits each device to %.0f sends per second", w.rate)
 	}
 	if !w.env.Node.Here {
-		r.Note("the server runs on another machine or in a container: its disk writes and anonymous memory are left out")
+		r.Note("the server runs on another machine or in a container: its disk writes and anonymous memory are omitted")
 	} else if !w.env.Node.Own() && slices.ContainsFunc(r.Phases, lacksProcessFigures) {
-		r.Note("disk writes and anonymous memory are left out after the restart of a node")
+		r.Note("disk writes and anonymous memory are omitted after the restart of a node")
 	}
 	for i := range r.Phases {
 		judge(r, &r.Phases[i])
@@ -71,34 +71,34 @@ func describeClients(r *report.Result, st load.Status) {
 		r.Note("%d connections were lost; %s", st.Lost, strings.Join(st.Losses, "; "))
 	}
 	if st.Retries > 0 {
-		r.Note("failed attempts to connect: %d; the last: %s%s", st.Retries, st.Failure, Hint(st.Failure))
+		r.Note("failed connection attempts: %d; the last error: %s%s", st.Retries, st.Failure, Hint(st.Failure))
 	}
 	if st.SentAway > 0 {
-		r.Note("%d devices obeyed a goAway", st.SentAway)
+		r.Note("%d devices reconnected after a goAway", st.SentAway)
 	}
 	if st.Renewals > 0 {
-		r.Note("%d tokens expired, and their devices connected again: the figures include that, unless the server's token-life is longer than the run", st.Renewals)
+		r.Note("%d tokens expired, and the results include the reconnects that followed; to avoid this, set the server's token-life longer than the run", st.Renewals)
 	}
 }
 
 // judgeServer records what the server has kept from a phase.
 func judgeServer(r *report.Result, p *report.Phase) {
 	if p.ServerUnknown != "" && p.ServerUnknown != readByFirstPart {
-		r.Note("server figures are left out where %s", p.ServerUnknown)
+		r.Note("server metrics are omitted for some phases, because %s", p.ServerUnknown)
 	}
 	if p.PauseIsBound {
-		r.Note("%s: the longest pause is an upper bound, because several collections ran between two reads of /metrics", p.Name)
+		r.Note("%s: the longest GC pause is an upper bound, because several garbage collections ran between two reads of /metrics", p.Name)
 	}
 	if p.LongestWait() >= latency.Millis(latency.Max) {
-		r.Note("waits of more than %v count as that long in the latencies", latency.Max)
+		r.Note("latencies are capped at %v, and some reached that cap", latency.Max)
 	}
 	for _, code := range slices.Sorted(maps.Keys(p.Codes)) {
 		if hint := Hint(code); hint != "" {
-			r.Note("the server answered %q%s", code, hint)
+			r.Note("the server returned the error %q%s", code, hint)
 		}
 	}
 	if asked := p.OfferedVisits * p.Seconds; fellShort(float64(p.Visits), asked) {
-		r.Note("%s: %.0f of %.0f visits a second got in: the server is down, overloaded or at its accept-rate", p.Name, float64(p.Visits)/p.Seconds, p.OfferedVisits)
+		r.Note("%s: only %.0f of %.0f reconnects per second succeeded: the server is down, overloaded or at its accept-rate", p.Name, float64(p.Visits)/p.Seconds, p.OfferedVisits)
 	}
 }
 
@@ -110,22 +110,22 @@ func judge(r *report.Result, p *report.Phase) {
 	judgeServer(r, p)
 	switch late := p.LateMs != nil && p.LateMs.P99 > lateBound; {
 	case late && (p.Offered == 0 || p.Beside):
-		r.Note("%s: the generator was late by %.1f ms at p99: the figures understate the node", p.Name, p.LateMs.P99)
+		r.Note("%s: the load generator lagged by %.1f ms at p99, so the reported latencies are too high", p.Name, p.LateMs.P99)
 	case late && !p.Overload && p.SentMs != nil && p.LateMs.P99 <= lateShare*p.SentMs.P99:
-		r.Note("%s: the generator was late by %.1f ms at p99, up to %.0f %% of the latencies: they understate the node",
+		r.Note("%s: the load generator lagged by %.1f ms at p99, so the reported latencies are too high; the lag accounts for up to %.0f%% of them",
 			p.Name, p.LateMs.P99, 100*p.LateMs.P99/p.SentMs.P99)
 	case late && !p.Overload:
-		r.Invalidate("%s: the generator was late by %.1f ms at p99, more than %.0f ms and a tenth of the latencies: they measure the generator, not the node",
+		r.Invalidate("%s: the load generator lagged by %.1f ms at p99 (over %.0f ms, and over 10%% of the measured p99), so the latencies reflect the generator rather than the node",
 			p.Name, p.LateMs.P99, lateBound)
 	}
 	if p.Offered > 0 && p.LateMs != nil {
 		asked, made := p.Offered*p.Seconds, float64(p.LateMs.Count)
 		if fellShort(made, asked) {
-			r.Invalidate("%s: the generator made %.0f actions a second of the %.0f requested", p.Name, made/p.Seconds, p.Offered)
+			r.Invalidate("%s: the load generator achieved only %.0f operations per second of the %.0f requested", p.Name, made/p.Seconds, p.Offered)
 		}
 	}
 	if p.ClientBusy > busyBound {
-		r.Note("%s: the generator was busy %.0f %% of the time: it may be the bottleneck", p.Name, 100*p.ClientBusy)
+		r.Note("%s: the load generator was busy %.0f%% of the time, and may be the bottleneck", p.Name, 100*p.ClientBusy)
 	}
 	if !p.Beside && p.OtherCores > othersBound*float64(r.Machine.Cores) {
 		r.Note("%s: other processes used %.2f cores", p.Name, p.OtherCores)

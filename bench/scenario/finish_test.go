@@ -14,7 +14,7 @@ func TestLateInAClosedLoop(t *testing.T) {
 	r := report.New("x")
 	r.Machine.Cores = 2
 	judge(r, &report.Phase{Name: "window 8", Seconds: 10, LateMs: &latency.Quantiles{P99: 11, Count: 2000}})
-	if !r.Valid || len(r.Notes) != 1 || !strings.Contains(r.Notes[0], "late by 11.0 ms") {
+	if !r.Valid || len(r.Notes) != 1 || !strings.Contains(r.Notes[0], "lagged by 11.0 ms") {
 		t.Errorf("valid %v, %q", r.Valid, r.Notes)
 	}
 }

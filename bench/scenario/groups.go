@@ -61,7 +61,7 @@ func (*Groups) Name() string { return "groups" }
 
 // Doc of the scenario.
 func (*Groups) Doc() string {
-	return "messages to groups of hibernating, active and offline members, and to a channel, compared with pairs"
+	return "fan-out to groups with hibernating, active or offline members and to a channel, compared with direct messages"
 }
 
 // Flags of the scenario.
@@ -71,11 +71,11 @@ func (g *Groups) Flags(fs *flag.FlagSet) {
 	fs.IntVar(&g.Members, "members", 1000, "members of each group, one of whom sends; at most the node's group-members")
 	fs.IntVar(&g.Groups, "groups", 1, "groups of active members")
 	fs.IntVar(&g.Hibernating, "hibernating", 5, "groups of hibernating members; each gets one message")
-	fs.Float64Var(&g.Rate, "rate", 50, "messages a second to each active group, and to the offline group")
+	fs.Float64Var(&g.Rate, "rate", 50, "messages per second to each active group, and to the offline group")
 	fs.IntVar(&g.PairUsers, "pair-users", 2000, "users of the pairs phase")
-	fs.DurationVar(&g.Warm, "warm", 2*time.Second, "warm-up before the active, channel and pairs phases, not counted")
-	fs.DurationVar(&g.During, "during", 10*time.Second, "duration of each phase but the hibernating one")
-	fs.IntVar(&g.Checkpoints, "checkpoints", 3, "minimum checkpoints in the active phase; extends it if needed")
+	fs.DurationVar(&g.Warm, "warm", 2*time.Second, "warm-up before the active, channel and pairs phases; excluded from the results")
+	fs.DurationVar(&g.During, "during", 10*time.Second, "duration of each phase except the hibernating phase")
+	fs.IntVar(&g.Checkpoints, "checkpoints", 3, "minimum number of checkpoints in the active phase; the phase is extended if needed")
 }
 
 // Settings shorten the wait for hibernation, and lift the limits on a group's deliveries and on new
@@ -207,7 +207,7 @@ func (g *Groups) active(ctx context.Context, w *World, r *report.Result) error {
 		return err
 	}
 	if p.Checkpoints < float64(g.Checkpoints) {
-		r.Note("%s: %.0f checkpoints instead of %d: bytes written per delivery are too low", p.Name, p.Checkpoints, g.Checkpoints)
+		r.Note("%s: only %.0f checkpoints instead of %d, so the reported bytes written per delivery are too low", p.Name, p.Checkpoints, g.Checkpoints)
 	}
 	r.ActiveMember.Micros = p.DeliveryMicros()
 	if deliveries := p.DeliveriesPerSecond * p.Seconds; deliveries > 0 {

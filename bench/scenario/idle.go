@@ -28,7 +28,7 @@ func (*Idle) Name() string { return "idle" }
 
 // Doc of the scenario.
 func (*Idle) Doc() string {
-	return "memory per idle session, then one message to each"
+	return "memory per idle session; then sends one message to each session"
 }
 
 // HibernateAfter shortens hibernate-after for runs with simulated sockets; the default of a
@@ -56,9 +56,9 @@ const (
 // Flags of the scenario.
 func (i *Idle) Flags(fs *flag.FlagSet) {
 	fs.IntVar(&i.Sessions, "sessions", 0, fmt.Sprintf("sessions, one per user (default %d; with --stand-in %d)", idleSessions, idleSimulated))
-	fs.DurationVar(&i.Rest, "rest", 12*time.Second, "idle time between the collections and the memory measurement; twice as much passes before them, which should cover a checkpoint")
-	fs.BoolVar(&i.Simulated, "stand-in", false, "with --self: use simulated sockets, to exceed the descriptor limit")
-	fs.IntVar(&i.Sample, "sample", idleSample, "with --stand-in: sessions that get a message at the end")
+	fs.DurationVar(&i.Rest, "rest", 12*time.Second, "idle time between the forced garbage collections and the memory measurement; the run also idles twice this long before the collections, which should cover a checkpoint")
+	fs.BoolVar(&i.Simulated, "stand-in", false, "with --self: use simulated sockets, to exceed the open file limit")
+	fs.IntVar(&i.Sample, "sample", idleSample, "with --stand-in: number of sessions that receive a message at the end")
 }
 
 // Settings of the node.
@@ -117,7 +117,7 @@ func (e *Env) weigh(ctx context.Context, rest time.Duration) (weight, error) {
 // own variation, it returns 0, which leaves the figure out, and notes that.
 func growth(r *report.Result, figure string, bytes float64) float64 {
 	if bytes < bytesPerMiB {
-		r.Note("%s is left out: the memory grew by less than 1 MiB, so the run is too small to measure it", figure)
+		r.Note("%s is omitted: the memory grew by less than 1 MiB, so the run is too small to measure it", figure)
 		return 0
 	}
 	return bytes
@@ -156,7 +156,7 @@ func (i *Idle) size(r *report.Result) (n, sample int, c ConnKind) {
 	if sample = min(i.Sample, n); sample < n {
 		r.Note("a message was sent to %d of the %d sessions, to keep the run short", sample, n)
 	}
-	r.Note("sockets are simulated: kernelBytesPerSession has no socket memory")
+	r.Note("sockets are simulated: kernelBytesPerSession excludes socket memory")
 	return n, sample, Simulated
 }
 
@@ -173,7 +173,7 @@ func (i *Idle) Run(ctx context.Context, env *Env) (_ *report.Result, err error) 
 		}
 	}
 	if !env.Node.Own() {
-		r.Note("the node is not fresh: its earlier memory is the baseline")
+		r.Note("the node was already running, so its memory before the run is the baseline")
 	}
 	if err := i.baseline(ctx, env, r); err != nil {
 		return nil, err
@@ -206,7 +206,7 @@ func (i *Idle) Run(ctx context.Context, env *Env) (_ *report.Result, err error) 
 		if _, err := w.fleet[0].Do(ctx, load.Order{Yield: true}); err != nil {
 			return nil, err
 		}
-		r.Note("the generator of the simulated sockets ran at idle priority: the latencies of \"one to each\" understate the node")
+		r.Note("the generator of the simulated sockets ran at idle priority, so the latencies in the phase \"one to each\" are too high")
 	}
 	standing, err := env.Node.Collect(ctx)
 	if err != nil {
@@ -284,7 +284,7 @@ func (e *Env) hibernate(ctx context.Context, r *report.Result, n int) error {
 			return nil
 		}
 		if time.Since(begun) > hibernateTimeout {
-			r.Note("%.0f users had not hibernated when memory was measured, so the figure is too high", live)
+			r.Note("%.0f users had not hibernated when memory was measured, so the reported memory is too high", live)
 			return nil
 		}
 		if err := pass(ctx, time.Second/2); err != nil {

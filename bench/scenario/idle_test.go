@@ -17,7 +17,7 @@ func TestSmallGrowthIsLeftOut(t *testing.T) {
 	for bytes, leftOut := range map[float64]bool{-13e6: true, 0: true, 5e4: true, 30e6: false} {
 		r := report.New("browsers")
 		r.Browsers = &report.Browsers{OpenChatBytes: growth(r, figure, bytes)}
-		noted, missed := strings.Contains(strings.Join(r.Notes, " "), figure+" is left out"), bound.Check(r) != nil
+		noted, missed := strings.Contains(strings.Join(r.Notes, " "), figure+" is omitted"), bound.Check(r) != nil
 		if noted != leftOut || missed != leftOut {
 			t.Errorf("%g: got %g, with the notes %q", bytes, r.Browsers.OpenChatBytes, r.Notes)
 		}

@@ -25,15 +25,15 @@ func (*Join) Name() string { return "join" }
 
 // Doc of the scenario.
 func (*Join) Doc() string {
-	return "one more node joins a cluster under load: latencies before, while replicas move, and after (--self --nodes 3)"
+	return "latency before, during and after a new node joins a cluster under load (--self --nodes 3)"
 }
 
 // Flags of the scenario.
 func (j *Join) Flags(fs *flag.FlagSet) {
 	j.flags(fs, 200_000)
-	fs.DurationVar(&j.Warm, "warm", 3*time.Second, "warm-up before each phase, not counted")
-	fs.DurationVar(&j.During, "during", 15*time.Second, "how long the phases before and after are measured")
-	fs.DurationVar(&j.Patience, "patience", 2*time.Minute, "how long the move may take")
+	fs.DurationVar(&j.Warm, "warm", 3*time.Second, "warm-up before each phase; excluded from the results")
+	fs.DurationVar(&j.During, "during", 15*time.Second, "duration of the phases before and after the join")
+	fs.DurationVar(&j.Patience, "patience", 2*time.Minute, "timeout for moving the replicas")
 }
 
 // Validate reports every invalid parameter.
@@ -110,13 +110,13 @@ func (j *Join) move(ctx context.Context, w *World, r *report.Result) error {
 	r.Phases = append(r.Phases, before, during, after)
 	j.sum(r, before, during)
 	if r.MoveSeconds == 0 {
-		return fmt.Errorf("the move was not over after %v", j.Patience)
+		return fmt.Errorf("the replicas had not finished moving after %v", j.Patience)
 	}
 	// Every shard has three replicas; the new node's even share is what must move.
 	least := float64(3*to.Shards()) / float64(nodes+1)
 	r.MovedReplicas = float64(to.Moved(from))
 	r.MovedRatio = r.MovedReplicas / least
-	r.Note("%.0f replicas of shards moved, %.0f would even out the load", r.MovedReplicas, least)
+	r.Note("%.0f shard replicas moved; the minimum needed to balance the load is %.0f", r.MovedReplicas, least)
 	return nil
 }
 
@@ -148,6 +148,6 @@ func (j *Join) sum(r *report.Result, before, during report.Phase) {
 		r.P99Ratio = d.P99 / b.P99
 	}
 	if b, d := before.SentMs, during.SentMs; b != nil && d != nil && b.P99 > 0 {
-		r.Note("p99 of sent: %.2f ms before, %.2f ms during the move, %.2f times", b.P99, d.P99, d.P99/b.P99)
+		r.Note("p99 send latency: %.2f ms before the move and %.2f ms during it, a ratio of %.2f", b.P99, d.P99, d.P99/b.P99)
 	}
 }

@@ -105,7 +105,7 @@ func (w *World) Measure(ctx context.Context, s PhaseSpec) (p report.Phase, err e
 		return p, err
 	}
 	if p.ServerCPUPerMillion > 0 {
-		w.env.Printf("%s: %s messages/s, server %s and client %s CPU s per million", s.Name, report.Number(p.Rate), report.Number(p.ServerCPUPerMillion), report.Number(p.ClientCPUPerMillion))
+		w.env.Printf("%s: %s messages/s, CPU seconds per million messages: server %s, client %s", s.Name, report.Number(p.Rate), report.Number(p.ServerCPUPerMillion), report.Number(p.ClientCPUPerMillion))
 	}
 	return p, nil
 }

@@ -46,16 +46,16 @@ func (*Million) Name() string { return "million" }
 
 // Doc of the scenario.
 func (*Million) Doc() string {
-	return "very many real sockets on a local cluster of its own, then one message to each"
+	return "connects a very large number of real sockets to a temporary local cluster, then sends one message to each"
 }
 
 // Flags of the scenario.
 func (m *Million) Flags(fs *flag.FlagSet) {
-	fs.IntVar(&m.Sessions, "sessions", 1_000_000, "sessions to reach, one per user")
-	fs.IntVar(&m.PerGateway, "per-gateway", 0, "sessions of one server process (0: as many as descriptors allow)")
-	fs.DurationVar(&m.Within, "within", 20*time.Minute, "time for the run; it stops adding sessions after 65% of this")
-	fs.DurationVar(&m.Pause, "pause", 0, "stop the first data node for this long before the messages, and measure the recovery")
-	fs.Float64Var(&m.Share, "memory-share", 0.75, "stop adding sessions when this share of memory, or of a kernel limit, is in use")
+	fs.IntVar(&m.Sessions, "sessions", 1_000_000, "target number of sessions, one per user")
+	fs.IntVar(&m.PerGateway, "per-gateway", 0, "sessions per server process (0: as many as the open file limit allows)")
+	fs.DurationVar(&m.Within, "within", 20*time.Minute, "time limit for the run; no more sessions are added after 65% of this time")
+	fs.DurationVar(&m.Pause, "pause", 0, "suspend the first data node for this long before sending the messages, and measure the recovery")
+	fs.Float64Var(&m.Share, "memory-share", 0.75, "stop adding sessions when this fraction of memory, or of a kernel limit, is in use")
 }
 
 // Settings let one machine play both sides: at the default heartbeat, a million sessions would
@@ -201,11 +201,11 @@ func (m *millionRun) sendToEach(ctx context.Context) error {
 	fleet, sent := m.world.fleet, 0
 	for i, size := range m.sizes {
 		if time.Since(m.began) > m.Within {
-			m.result.Invalidate("the time was up after messages to %d of %d sessions: raise --within", sent, m.world.devs)
+			m.result.Invalidate("the time limit was reached after sending to %d of %d sessions: raise --within", sent, m.world.devs)
 			break
 		}
 		if r := m.guard.scarcest(); r.Share() >= shareSending {
-			m.result.Invalidate("%s ran short after messages to %d of %d sessions: lower --memory-share", r.Name, sent, m.world.devs)
+			m.result.Invalidate("%s ran low after sending to %d of %d sessions: lower --memory-share", r.Name, sent, m.world.devs)
 			break
 		}
 		if ok, err := sendStep(ctx, fleet[i:i+1], size); !ok {

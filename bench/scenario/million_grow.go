@@ -52,9 +52,9 @@ const handshakesMost = 400
 func (m *millionRun) reasonToStop() string {
 	switch {
 	case time.Since(m.began).Seconds() > growShare*m.Within.Seconds():
-		return fmt.Sprintf("the messages need the rest of --within %v", m.Within)
+		return fmt.Sprintf("the remaining time of --within %v is reserved for sending the messages", m.Within)
 	case len(m.world.fleet) == stepsMost:
-		return fmt.Sprintf("a run has at most %d steps; raise the descriptor limit or --per-gateway", stepsMost)
+		return fmt.Sprintf("a run has at most %d steps; raise the open file limit or --per-gateway", stepsMost)
 	}
 	return m.guard.exhausted()
 }

@@ -54,7 +54,7 @@ func (g *guard) exhausted() string {
 		return fmt.Sprintf("%.0f%% of the %s in use (--memory-share %g)", 100*r.Share(), r.Name, g.share)
 	}
 	if left := max(coresLeast, float64(g.cores)-g.others); g.holding > holdingShare*left {
-		return fmt.Sprintf("holding the sessions takes %.2f of the %.2f cores available", g.holding, left)
+		return fmt.Sprintf("keeping the sessions connected takes %.2f of the %.2f cores available", g.holding, left)
 	}
 	return ""
 }

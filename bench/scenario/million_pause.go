@@ -42,10 +42,10 @@ func (m *millionRun) pause(ctx context.Context) error {
 		}
 		if time.Since(changed) >= settledFor {
 			m.returned, m.result.RecoverSeconds = status.Lost-before.Lost, changed.Sub(resumed).Seconds()
-			m.result.Note("the pause caused %d attempts to connect and %.0f reattachments", dials, reattached)
+			m.result.Note("the pause caused %d connection attempts and %.0f reattachments", dials, reattached)
 			return nil
 		}
-		m.progress(status.Live, fmt.Sprintf("sessions after %d attempts to connect and %.0f reattachments", dials, reattached))
+		m.progress(status.Live, fmt.Sprintf("sessions after %d connection attempts and %.0f reattachments", dials, reattached))
 		if err := pass(ctx, settledFor); err != nil {
 			return err
 		}

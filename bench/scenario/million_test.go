@@ -61,7 +61,7 @@ func TestGuardAborts(t *testing.T) {
 // take 1.5 of the 2 cores.
 func TestGuardCountsHoldingCPU(t *testing.T) {
 	g := guard{root: kernel("other", ""), share: 0.75, cores: 2}
-	for step, want := range []string{"", "", "", "holding the sessions takes 0.40 of the 0.50 cores available"} {
+	for step, want := range []string{"", "", "", "keeping the sessions connected takes 0.40 of the 0.50 cores available"} {
 		g.pids = append(g.pids, 2*step, 2*step+1)
 		g.measureHolding(time.Unix(int64(10*step), 0), time.Duration(15*step)*time.Second, func(int) (machine.Process, error) {
 			return machine.Process{CPU: time.Duration(step) * time.Second}, nil

@@ -57,9 +57,9 @@ func (m *mix) Set(list string) error {
 		case !known || !isWeight:
 			return fmt.Errorf("%q is not direct=SHARE, or groupN=SHARE for groups of N members; write --mix direct=70,group8=20,group200=10", item)
 		case repeated:
-			return fmt.Errorf("%q repeats a kind of chat", item)
+			return fmt.Errorf("%q repeats a chat type", item)
 		case len(*m) == kindsMax:
-			return fmt.Errorf("there are more than %d kinds of chat", kindsMax)
+			return fmt.Errorf("there are more than %d chat types", kindsMax)
 		}
 		(*m)[size] = weight
 	}

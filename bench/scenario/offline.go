@@ -25,23 +25,23 @@ func (*Offline) Name() string { return "offline" }
 
 // Doc of the scenario.
 func (*Offline) Doc() string {
-	return "store messages for offline users, then drain them; --kill kills the node in between"
+	return "queue messages for offline users, then deliver them; --kill kills the node in between"
 }
 
 // Flags of the scenario.
 func (o *Offline) Flags(fs *flag.FlagSet) {
 	fs.IntVar(&o.Users, "users", 2000, "offline recipients, each with one sender")
 	fs.IntVar(&o.Messages, "messages", 100, "messages per recipient")
-	fs.IntVar(&o.Window, "window", 16, "unanswered sends per sender")
-	fs.DurationVar(&o.Rest, "rest", 0, "how long the messages wait before the drain")
-	fs.BoolVar(&o.Kill, "kill", false, "kill -9 the node when all is stored, and start it again (with --self)")
+	fs.IntVar(&o.Window, "window", 16, "sends in flight per sender")
+	fs.DurationVar(&o.Rest, "rest", 0, "how long the messages stay queued before the recipients connect")
+	fs.BoolVar(&o.Kill, "kill", false, "with --self: kill the node with SIGKILL after all messages are queued, and restart it")
 }
 
 // Validate reports every invalid parameter.
 func (o *Offline) Validate() error {
 	var f faults
 	f.check(o.Users >= 1, "users: %d must be greater than 0", o.Users)
-	f.check(o.Messages >= 1 && o.Messages <= 5000, "messages: %d must be between 1 and 5000, one sender's mailbox quota", o.Messages)
+	f.check(o.Messages >= 1 && o.Messages <= 5000, "messages: %d must be between 1 and 5000 (the mailbox quota per sender)", o.Messages)
 	f.check(o.Window >= 1, "window: %d must be greater than 0", o.Window)
 	f.check(o.Rest >= 0, "rest: %v must not be negative", o.Rest)
 	return f.err()
@@ -172,6 +172,6 @@ func (w *World) crash(ctx context.Context) (float64, error) {
 		return 0, err
 	}
 	took := time.Since(began).Seconds()
-	w.env.Printf("ready again %.2f s after its start", took)
+	w.env.Printf("the node was ready %.2f s after its restart", took)
 	return took, nil
 }

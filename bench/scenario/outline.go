@@ -34,7 +34,7 @@ func Outline(s Scenario, fs *flag.FlagSet, nodes int) (what string, takes time.D
 
 	phases := max(1, usualPhases[s.Name()])
 	if what = s.Doc(); sessions > 0 {
-		what += fmt.Sprintf(".\nIt connects %s sessions", report.Number(float64(sessions)))
+		what += fmt.Sprintf(".\nThe run connects %s sessions", report.Number(float64(sessions)))
 	}
 	return what, times(phases, warm+during) + 4*rest + times(sessions, time.Millisecond) + times(setupMinutes[s.Name()], time.Minute)
 }
@@ -52,7 +52,7 @@ func (p *Phones) steps() int { return len(strings.Split(p.Chats, ",")) * len(p.R
 func (p *Phones) outline(nodes int) (what string, takes time.Duration) {
 	accounts := max(p.accounts, people.New(p.Users, p.Offline, 0).All)
 	steps, phase := p.steps(), p.Warm+p.During+time.Second
-	what = fmt.Sprintf("it makes %s accounts, keeps %s connected,\nand delivers %s messages a second for %v",
+	what = fmt.Sprintf("The run creates %s accounts, keeps %s connected,\nand delivers %s messages per second for %v",
 		report.Number(float64(accounts)), report.Number(float64(p.Users)), strings.ReplaceAll(rampFlag{p}.String(), ",", ", then "), p.During)
 	if p.parts > 0 {
 		what += " together with the other parts"
@@ -61,7 +61,7 @@ func (p *Phones) outline(nodes int) (what string, takes time.Duration) {
 		what += fmt.Sprintf(" in each of %d steps", steps)
 	}
 	if p.hasVisits() {
-		what += ", while other phones come and go"
+		what += ", while other phones connect and disconnect"
 	}
 
 	setup := times(accounts, 200*time.Microsecond) + times(p.Users*(1+3*p.History), time.Millisecond)
@@ -71,11 +71,11 @@ func (p *Phones) outline(nodes int) (what string, takes time.Duration) {
 		what += ".\nThen it restarts each node"
 		takes += times(nodes, 20*time.Second)
 	case p.hasVisits() && p.Costs:
-		what += ".\nMore phases then give the CPU of each kind of work (--costs=false skips them)"
+		what += ".\nAdditional phases then measure the CPU cost of each operation (--costs=false skips them)"
 		takes += 5 * phase
 	}
 	if p.searches() {
-		what += ".\nThen it searches for the highest rate that holds (--search=false skips that)"
+		what += ".\nThen it searches for the maximum throughput (--search=false skips the search)"
 		takes += 6*phase + 3*pace.ConfirmFor
 	}
 	return what, takes

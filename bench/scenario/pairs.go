@@ -32,19 +32,19 @@ func (*Pairs) Name() string { return "pairs" }
 
 // Doc of the scenario.
 func (*Pairs) Doc() string {
-	return "users in pairs, a receipt for each message: a closed loop of 1, an open loop at a share of that, a closed loop of 8"
+	return "direct messages with receipts between pairs of users: closed loops with 1 and 8 sends in flight, and an open loop"
 }
 
 // Flags of the scenario.
 func (p *Pairs) Flags(fs *flag.FlagSet) {
 	fs.IntVar(&p.Users, "users", 2000, "number of users, who send in pairs")
 	fs.IntVar(&p.Devices, "devices", 1, "devices of each user, all connected")
-	fs.DurationVar(&p.Warm, "warm", 3*time.Second, "warm-up before each phase, not counted")
+	fs.DurationVar(&p.Warm, "warm", 3*time.Second, "warm-up before each phase; excluded from the results")
 	fs.DurationVar(&p.During, "during", 20*time.Second, "duration of each phase")
-	fs.StringVar(&p.Windows, "windows", "both", "closed loops: 1, 8, both or none")
+	fs.StringVar(&p.Windows, "windows", "both", "closed-loop phases to run, by window size (sends in flight per user): 1, 8, both or none")
 	fs.StringVar(&p.Closes, "closes", "sent", "what frees a slot in the window: sent or receipt")
-	fs.Float64Var(&p.Open, "open", 0.5, "open loop: messages a second, or up to 1 the share of window 1's rate; 0 leaves it out")
-	fs.IntVar(&p.Checkpoints, "checkpoints", 3, "minimum checkpoints in the window 8 phase; extends it if needed")
+	fs.Float64Var(&p.Open, "open", 0.5, "open-loop rate in messages per second; a value up to 1 is a fraction of the rate measured with window 1; 0 skips the phase")
+	fs.IntVar(&p.Checkpoints, "checkpoints", 3, "minimum number of checkpoints in the window 8 phase; the phase is extended if needed")
 }
 
 // Validate reports every invalid parameter.
@@ -56,7 +56,7 @@ func (p *Pairs) Validate() error {
 	f.check(p.Windows == "1" || p.Windows == "8" || p.Windows == "both" || p.Windows == "none", "windows: %q is not one of 1, 8, both, none", p.Windows)
 	f.check(p.Closes == "" || p.Closes == "sent" || p.Closes == "receipt", "closes: %q is neither sent nor receipt", p.Closes)
 	f.check(p.Open >= 0, "open: %g must not be negative", p.Open)
-	f.check(p.Open > 1 || p.Open == 0 || p.Windows == "1" || p.Windows == "both", "open: a share of window 1's rate needs window 1")
+	f.check(p.Open > 1 || p.Open == 0 || p.Windows == "1" || p.Windows == "both", "open: a value up to 1 is a fraction of window 1's rate, and requires --windows 1 or both")
 	f.check(p.Open > 0 || p.Windows != "none", "there is nothing to measure")
 	return f.err()
 }
@@ -103,7 +103,7 @@ func (p *Pairs) closed(ctx context.Context, w *World, r *report.Result, window, 
 		return nil, err
 	}
 	if ph.Checkpoints < float64(checkpoints) {
-		r.Note("%s: %.0f checkpoints instead of %d: bytes written per message are too low", ph.Name, ph.Checkpoints, checkpoints)
+		r.Note("%s: only %.0f checkpoints instead of %d, so the reported bytes written per message are too low", ph.Name, ph.Checkpoints, checkpoints)
 	}
 	r.Phases = append(r.Phases, ph)
 	return &ph, nil

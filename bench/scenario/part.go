@@ -49,7 +49,7 @@ func CheckStart(part *report.Part) error {
 		return nil
 	}
 	part.LateSeconds = time.Since(part.StartAt).Seconds()
-	return fmt.Errorf("%s is late: it was ready %.0f s after --start-at; give all parts a later one", part, part.LateSeconds)
+	return fmt.Errorf("%s is late: it was ready %.0f s after --start-at; pass a later --start-at to all parts", part, part.LateSeconds)
 }
 
 // awaitTurn waits until the timetable begins the next phase. A whole run does not wait.
@@ -78,7 +78,7 @@ func (e *Env) turnIsOver() bool { return e.Part != nil && time.Until(e.nextTurn)
 // checkSeesAllParts refuses a part that could not count the other parts' sessions.
 func (e *Env) checkSeesAllParts() error {
 	if e.Part != nil && e.Node.Uncovered != "" {
-		return fmt.Errorf("a part waits until the nodes have the sessions of all parts, but %s", e.Node.Uncovered)
+		return fmt.Errorf("each part needs the session count of every node to wait for the other parts, but %s", e.Node.Uncovered)
 	}
 	return nil
 }

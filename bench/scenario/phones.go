@@ -74,7 +74,7 @@ func (*Phones) Name() string { return "phones" }
 
 // Doc of the scenario.
 func (*Phones) Doc() string {
-	return "a messenger's traffic: CPU for each kind of chat, and a ramp or the highest rate that holds"
+	return "messenger traffic: CPU cost per chat type, and maximum throughput at a target latency"
 }
 
 // Flags of the scenario.
@@ -86,28 +86,28 @@ func (p *Phones) Flags(fs *flag.FlagSet) {
 // flags takes the defaults that presets change from p.
 func (p *Phones) flags(fs *flag.FlagSet) {
 	fs.IntVar(&p.Users, "users", 10_000, "connected users")
-	fs.Float64Var(&p.Offline, "offline", p.Offline, "share of the users with chats who are offline and have a push target; they come on top of --users")
+	fs.Float64Var(&p.Offline, "offline", p.Offline, "fraction of the users with chats who are offline and have a push target; these users are in addition to --users")
 	p.Ramp = []float64{p.Rate}
-	fs.Var(rampFlag{p}, "rate", "`deliveries` a second; a list such as 200,400,800 is a ramp, with one phase for each")
-	fs.Float64Var(&p.Connects, "connects", 0, "visits a second: an offline phone connects, fetches what waits, stays for 2 s and leaves")
-	fs.DurationVar(&p.Warm, "warm", 3*time.Second, "warm-up before each phase, not counted")
+	fs.Var(rampFlag{p}, "rate", "`deliveries` per second; a list such as 200,400,800 runs a ramp, with one phase per rate")
+	fs.Float64Var(&p.Connects, "connects", 0, "reconnects per second; in each, an offline phone connects, fetches its queued messages and disconnects after 2 s")
+	fs.DurationVar(&p.Warm, "warm", 3*time.Second, "warm-up before each phase; excluded from the results")
 	fs.DurationVar(&p.During, "during", p.During, "duration of each phase")
-	fs.IntVar(&p.History, "history", 1, "earlier messages to each contact and group")
-	fs.StringVar(&p.Chats, "chats", p.Chats, "phases to run, separated by commas: direct, groupsN for groups of N members, mixed or away; only mixed if --mix is given")
+	fs.IntVar(&p.History, "history", 1, "messages sent to each contact and group during setup")
+	fs.StringVar(&p.Chats, "chats", p.Chats, "phases to run, separated by commas: direct, groupsN for groups of N members, mixed, or away for offline recipients; with --mix the default is mixed")
 	p.Mix = defaultMix()
-	fs.Var(&p.Mix, "mix", "`shares` of the deliveries in the phase mixed, such as direct=70,group8=20,group200=10")
+	fs.Var(&p.Mix, "mix", "the chat types' `shares` of the deliveries in the mixed phase, such as direct=70,group8=20,group200=10")
 	fs.DurationVar(&p.TargetP99, "target-p99", report.DefaultTargetMs*time.Millisecond,
-		"the latency that the highest rate must hold; a run without a search tests it only if this flag is given, and fails if the lowest --rate misses it")
+		"p99 latency target for the maximum throughput; a run without a search checks the target only if this flag is set, and fails if the lowest --rate misses it")
 	p.given = func(name string) (given bool) {
 		fs.Visit(func(f *flag.Flag) { given = given || f.Name == name })
 		return given
 	}
-	fs.DurationVar(&p.HibernateAfter, "hibernate-after", wakingHibernateAfter, "the node's hibernate-after, which --self sets")
-	fs.BoolVar(&p.Resident, "resident", p.Resident, "the node keeps its default timers for hibernation and checkpoints, so that users stay in memory")
-	fs.BoolVar(&p.Costs, "costs", true, "with visits: five more phases give the CPU of a visit, a push and a heartbeat; --costs=false or --part skips them")
-	fs.BoolVar(&p.Search, "search", p.Search, "find the highest rate at which the last of --chats holds --target-p99 for 30 s; --search=false, a ramp or --part skips that")
-	fs.BoolVar(&p.Restarts, "restarts", false, "nodes will restart: take no server figures, skip the search, and allow a late generator")
-	fs.BoolVar(&p.RollingRestart, "rolling-restart", false, "with --self --nodes 3: in one more phase of traffic, each node in turn gets SIGTERM and starts again; it implies --restarts")
+	fs.DurationVar(&p.HibernateAfter, "hibernate-after", wakingHibernateAfter, "the node's hibernate-after setting; --self applies it to the node")
+	fs.BoolVar(&p.Resident, "resident", p.Resident, "keep the node's default timers for hibernation and checkpoints, so that users stay in memory")
+	fs.BoolVar(&p.Costs, "costs", true, "in a run with reconnects, add five phases that measure the CPU cost of a reconnect, a push and a heartbeat; --costs=false or --part skips them")
+	fs.BoolVar(&p.Search, "search", p.Search, "search for the maximum throughput at which the last chat type in --chats meets --target-p99 for 30 s; skipped with --search=false, a ramp or --part")
+	fs.BoolVar(&p.Restarts, "restarts", false, "expect nodes to restart during the run: collect no server metrics, skip the search, and tolerate load generator lag")
+	fs.BoolVar(&p.RollingRestart, "rolling-restart", false, "with --self --nodes 3: add a traffic phase in which each node in turn is stopped with SIGTERM and restarted; implies --restarts")
 	fs.StringVar(&p.Profiles, "server-profiles", "", "write the first node's CPU profile of each phase into this `directory`")
 }
 
@@ -220,8 +220,8 @@ func (p *Phones) Validate() error {
 	f.check(p.Users < 40 || p.Users >= largest, "users: %d are too few for a group of %d", p.Users, largest)
 	f.check(p.TargetP99 >= time.Millisecond && p.TargetP99 <= time.Minute, "target-p99: %v must be between 1ms and 1m", p.TargetP99)
 	if p.hasChats(awayChats) {
-		f.check(p.hasVisits(), "chats: away needs visits: give --connects")
-		f.check(!p.searches(), "chats: away has no time of delivery to search by: give --search=false")
+		f.check(p.hasVisits(), "chats: away needs reconnects: pass --connects")
+		f.check(!p.searches(), "chats: away measures no delivery latency, so a search is not possible: pass --search=false")
 	}
 	f.check(p.Users >= 40, "users: %d must be at least 40", p.Users)
 	f.check(p.Offline >= 0 && p.Offline <= 0.5, "offline: %g must be between 0 and 0.5", p.Offline)
@@ -244,11 +244,11 @@ func (p *Phones) Validate() error {
 func (p *Phones) checkVisits(f *faults, visits float64) {
 	f.check(p.Connects >= 0, "connects: %g must not be negative", p.Connects)
 	withChats := people.New(p.Users, p.Offline, 0).All
-	f.check(p.accounts == 0 || p.accounts >= withChats && p.accounts <= accountsMax, "accounts: %d must be between %d, the users with chats, and %d", p.accounts, withChats, accountsMax)
+	f.check(p.accounts == 0 || p.accounts >= withChats && p.accounts <= accountsMax, "accounts: %d must be between %d (the number of users with chats) and %d", p.accounts, withChats, accountsMax)
 	if visits > 0 {
 		offline, needed := max(withChats, p.accounts)-p.Users, 2*visits*load.Stay.Seconds()
-		f.check(withChats > p.Users, "offline: visits need offline users with chats")
-		f.check(float64(offline) >= needed, "connects: %g visits a second need %.0f offline users, and there are %d", visits, needed, offline)
+		f.check(withChats > p.Users, "offline: reconnects need offline users with chats")
+		f.check(float64(offline) >= needed, "connects: %g reconnects per second need %.0f offline users, and there are %d", visits, needed, offline)
 	}
 }
 
@@ -264,15 +264,15 @@ func (p *Phones) run(ctx context.Context, env *Env, name string) (_ *report.Resu
 		r.TargetP99Ms = latency.Millis(p.TargetP99)
 	}
 	if !env.Node.Own() {
-		r.Note("the users are %s only if the node has the timers for that, which only --self sets", r.Population)
+		r.Note("the population is reported as %s, but that depends on the node's timers, which the benchmark sets only with --self", r.Population)
 	}
 	if p.hibernationOverridden(env.Node.Set) {
 		r.Note("the users may not be %s: --serve-flag has set the node's hibernate-after", r.Population)
 	}
 	if p.Restarts {
-		env.unobserved = "--restarts is given"
+		env.unobserved = "--restarts is set"
 	} else if p.RollingRestart {
-		env.unobserved = "--rolling-restart is given"
+		env.unobserved = "--rolling-restart is set"
 	}
 	if env.Node.Own() {
 		empty, err := env.look(ctx)
@@ -404,7 +404,7 @@ func (p *Phones) measure(ctx context.Context, w *phoneWorld, r *report.Result, s
 	phase.Pushes = pushes
 	r.Phases = append(r.Phases, phase)
 	if c := phase.Chat(); c != (report.Chat{}) {
-		w.env.Printf("%s: %.0f deliveries/s; p99 of accepted sends %.1f ms, of deliveries %.1f ms; %d refused",
+		w.env.Printf("%s: %.0f deliveries/s; p99 send latency %.1f ms, p99 delivery latency %.1f ms; %d refused",
 			s.Name, phase.DeliveriesPerSecond, c.SentP99Ms, c.DeliverP99Ms, phase.Refused)
 	}
 	return phase, nil

@@ -20,7 +20,7 @@ const (
 // rest. The phases get lighter, so that what one leaves to a checkpoint weighs least.
 func (p *Phones) measureCosts(ctx context.Context, w *phoneWorld, r *report.Result, traffic report.Phase) (err error) {
 	if traffic.ServerUnknown != "" {
-		r.Note("the costs of a visit, a push and a heartbeat were not measured: they need the server's figures")
+		r.Note("the CPU costs of a reconnect, a push and a heartbeat were not measured, because server metrics are missing")
 		return nil
 	}
 	visits := p.visits(p.Rate)

@@ -68,7 +68,7 @@ func (w *phoneWorld) build(ctx context.Context, p *Phones, r *report.Result) err
 	if p.hasVisits() {
 		r.Sessions, r.Accounts = all.Connected, accounts
 	}
-	e.Printf("making %d users", accounts)
+	e.Printf("creating %d users", accounts)
 	made, err := e.Node.MakeUsers(ctx, prefix, accounts, 1, func(int) {})
 	if err != nil {
 		return err
@@ -77,7 +77,7 @@ func (w *phoneWorld) build(ctx context.Context, p *Phones, r *report.Result) err
 	if err := target.Concurrently(ctx, len(s.Flows), func(i int) error { return w.createGroup(ctx, s, &s.Flows[i]) }); err != nil {
 		return err
 	}
-	e.Printf("%d users and %d groups made in %.1f s", accounts, len(s.Users)-accounts, time.Since(began).Seconds())
+	e.Printf("%d users and %d groups created in %.1f s", accounts, len(s.Users)-accounts, time.Since(began).Seconds())
 	if err := w.connectAll(ctx, run, s); err != nil {
 		return err
 	}
@@ -89,7 +89,7 @@ func (w *phoneWorld) build(ctx context.Context, p *Phones, r *report.Result) err
 	} else if err := w.setPushTargets(ctx, made[:all.All], all.Connected); err == nil {
 		w.hasPushTargets = true
 	} else if strings.Contains(err.Error(), "push-allow-networks") {
-		r.Note("offline users have no push target: the server's push-allow-networks does not have 127.0.0.1")
+		r.Note("offline users have no push target: the server's push-allow-networks does not include 127.0.0.1")
 	} else {
 		return err
 	}
@@ -105,7 +105,7 @@ func (w *phoneWorld) populate(p *Phones) (people.Population, error) {
 	if p.accounts > all.All {
 		visitors = int(2 * visits * load.Stay.Seconds())
 	}
-	if err := w.env.checkOneWorker(all.All+visitors, "lower --users, or divide the run with --part"); err != nil {
+	if err := w.env.checkOneWorker(all.All+visitors, "lower --users, or distribute the run with --part"); err != nil {
 		return all, err
 	}
 	// The offline users disconnect before a phase, and each visit ends with a close.
@@ -179,7 +179,7 @@ func (w *phoneWorld) sendHistory(ctx context.Context, n int) error {
 	if n == 0 {
 		return nil
 	}
-	w.env.Printf("sending earlier messages")
+	w.env.Printf("sending setup messages")
 	for _, k := range w.kinds {
 		step := max(1, historyAtOnce/n/max(1, k.size))
 		for from := k.flows.From; from < k.flows.To; from += step {
@@ -187,18 +187,18 @@ func (w *phoneWorld) sendHistory(ctx context.Context, n int) error {
 			if _, err := w.fleet.All(ctx, load.Order{Drive: &load.Drive{Window: n, Limit: n, From: from, To: to}}); err != nil {
 				return err
 			}
-			st, err := w.wait(ctx, "earlier messages", phonesSettle, func(s load.Status) bool {
+			st, err := w.wait(ctx, "setup messages", phonesSettle, func(s load.Status) bool {
 				return s.Tally.Refused > 0 || s.Tally.Sent >= uint64(to*n) && s.Tally.Accepted >= uint64(from*n) && s.Open <= 4*historyAtOnce
 			})
 			if err != nil {
 				return err
 			}
 			if st.Tally.Refused > 0 {
-				return fmt.Errorf("earlier messages: %s", st.Problems[len(st.Problems)-1])
+				return fmt.Errorf("setup messages: %s", st.Problems[len(st.Problems)-1])
 			}
 		}
 	}
-	return errors.Join(w.halt(ctx), w.settle(ctx, "earlier messages", 0, phonesSettle))
+	return errors.Join(w.halt(ctx), w.settle(ctx, "setup messages", 0, phonesSettle))
 }
 
 // setPushTargets starts a push service that accepts everything, and makes it the target of the

@@ -23,10 +23,10 @@ const (
 )
 
 func (l *preloaded) flags(fs *flag.FlagSet, messages int) {
-	fs.IntVar(&l.Messages, "messages", messages, "messages to store first")
-	fs.IntVar(&l.Away, "away", 2000, "offline recipients of those messages, each with one sender")
-	fs.IntVar(&l.Users, "users", 2000, "users who send in pairs meanwhile")
-	fs.Float64Var(&l.Rate, "rate", 3000, "their total messages per second (open loop)")
+	fs.IntVar(&l.Messages, "messages", messages, "messages to queue before the measurement")
+	fs.IntVar(&l.Away, "away", 2000, "offline recipients of the queued messages, each with one sender")
+	fs.IntVar(&l.Users, "users", 2000, "users who send in pairs during the measurement")
+	fs.Float64Var(&l.Rate, "rate", 3000, "total messages per second from these users (open loop)")
 }
 
 func (l *preloaded) check(f *faults) {
@@ -34,7 +34,7 @@ func (l *preloaded) check(f *faults) {
 	f.even("users", l.Users)
 	f.rate(l.Rate)
 	if l.Away >= 1 {
-		f.check(l.each() >= 1 && l.each() <= 5000, "messages, away: %d for each, must be from 1 to 5000, one sender's mailbox quota", l.each())
+		f.check(l.each() >= 1 && l.each() <= 5000, "messages, away: %d messages per recipient must be between 1 and 5000 (the mailbox quota per sender)", l.each())
 	}
 }
 

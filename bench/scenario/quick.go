@@ -14,7 +14,9 @@ type Quick struct{ Peak }
 func (*Quick) Name() string { return "quick" }
 
 // Doc of the scenario.
-func (*Quick) Doc() string { return "a small peak on a node of its own, in about a minute" }
+func (*Quick) Doc() string {
+	return "a small version of peak on a temporary node; takes about a minute"
+}
 
 // Flags are those of Peak, with other defaults.
 func (q *Quick) Flags(fs *flag.FlagSet) {

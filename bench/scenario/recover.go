@@ -22,13 +22,13 @@ func (*Recover) Name() string { return "recover" }
 
 // Doc of the scenario.
 func (*Recover) Doc() string {
-	return "kill -9 under load with many messages stored: the time to ready, and that all is there (with --self)"
+	return "kill -9 under load with many queued messages: measures the recovery time and checks for data loss (with --self)"
 }
 
 // Flags of the scenario.
 func (c *Recover) Flags(fs *flag.FlagSet) {
 	c.flags(fs, 1_000_000)
-	fs.DurationVar(&c.During, "during", 5*time.Second, "how long they send before the kill, and again after the restart")
+	fs.DurationVar(&c.During, "during", 5*time.Second, "how long the users send before the kill, and again after the restart")
 }
 
 // Validate reports every invalid parameter.
@@ -86,7 +86,7 @@ func (c *Recover) underLoad(ctx context.Context, w *World, r *report.Result) err
 	if err != nil {
 		return err
 	}
-	r.Note("all %d connections were drained again %.2f s after the kill", st.Live, time.Unix(0, st.LastDrained).Sub(killed).Seconds())
+	r.Note("all %d clients had reconnected and caught up %.2f s after the kill", st.Live, time.Unix(0, st.LastDrained).Sub(killed).Seconds())
 	resumed := time.Now()
 	after, err := w.watch(ctx, "after", c.During, nil)
 	if err != nil {

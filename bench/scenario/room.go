@@ -57,7 +57,7 @@ func (e *Env) checkPorts(ports machine.Ports, held, closed int) error {
 	needed, room := held+ports.Lingering(closed, first.IP.Addr().IsLoopback()), ports.Count*max(1, sources)*len(targets)
 	if ports.Count > 0 && needed > room {
 		return fmt.Errorf("the run needs %d local ports, of which %d are for closed connections in TIME_WAIT, and this machine has %d: "+
-			"add --source-addresses, widen net.ipv4.ip_local_port_range, or divide the run with --part", needed, needed-held, room)
+			"add --source-addresses, widen net.ipv4.ip_local_port_range, or distribute the run with --part", needed, needed-held, room)
 	}
 	return nil
 }

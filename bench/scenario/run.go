@@ -15,7 +15,7 @@ import (
 const salvageWithin = 3 * time.Second
 
 // ErrInterrupted stands for whatever has failed because of Ctrl-C or SIGTERM.
-var ErrInterrupted = errors.New("a signal has ended the run")
+var ErrInterrupted = errors.New("the run was interrupted by a signal")
 
 // deathKnownWithin is how much later than its clients the bench may learn that a node has died.
 const deathKnownWithin = time.Second / 4
@@ -72,7 +72,7 @@ func (e *Env) endEarly(r *report.Result, why error) {
 	r.Account(r.Tally.Plus(e.unaudited.Tally))
 	describeClients(r, e.unaudited)
 	if n := e.unaudited.Open; n > 0 {
-		r.Note("%d messages were still under way, and are not checked; in any latency, they count with their wait so far", n)
+		r.Note("%d messages were still in flight and were not checked; the latencies include the time that they had waited so far", n)
 	}
 	for i := range r.Phases {
 		judge(r, &r.Phases[i])

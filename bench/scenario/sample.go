@@ -88,7 +88,7 @@ func (e *Env) look(ctx context.Context) (s sample, err error) {
 		}
 	}
 	if err != nil {
-		s.unknown = "a node did not answer a read of /metrics"
+		s.unknown = "a node did not respond to a /metrics request"
 	}
 	if s.unknown != "" {
 		s.process, s.nodes = machine.Process{}, nil
@@ -139,9 +139,9 @@ func (e *Env) vet(a, b *sample) {
 	case hasRestarted(a.metrics, b.metrics):
 		why = "a node has restarted"
 	case b.metrics[metricMembers] > nodes*nodes: // each node counts all
-		why = "a node has joined that --admin does not name"
+		why = "a node has joined that is not listed in --admin"
 	case isForeign(b.metrics[metricSents]-a.metrics[metricSents], e.sentByAllParts(ours)):
-		why = fmt.Sprintf("other clients send too: the server has accepted %.0f messages, %.0f of them from this run", b.metrics[metricSents]-a.metrics[metricSents], ours*float64(e.parts()))
+		why = fmt.Sprintf("other clients are also sending: the server has accepted %.0f messages, %.0f of them from this run", b.metrics[metricSents]-a.metrics[metricSents], ours*float64(e.parts()))
 	case isForeign(b.metrics[metricConnections], float64(b.load.Wanted*e.parts())):
 		why = fmt.Sprintf("other clients are connected: the server has %.0f connections, %d of them from this run", b.metrics[metricConnections], b.load.Wanted*e.parts())
 	}

@@ -12,7 +12,7 @@ import (
 func TestServerFiguresAreRightOrLeftOut(t *testing.T) {
 	for want, change := range map[string]func(a, b *sample){
 		"":                    func(_, _ *sample) {},
-		"send too":            func(_, b *sample) { b.metrics[metricSents] *= 2 },
+		"also sending":        func(_, b *sample) { b.metrics[metricSents] *= 2 },
 		"are connected":       func(_, b *sample) { b.metrics[metricConnections] *= 2 },
 		"has joined":          func(_, b *sample) { b.metrics[metricMembers] = 2 },
 		"restarted":           func(_, b *sample) { b.metrics[target.MetricStarted] += 60 },

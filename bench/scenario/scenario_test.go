@@ -92,12 +92,12 @@ func TestJudge(t *testing.T) {
 		note    string
 	}{
 		{"all is well", report.Phase{Seconds: 10, Offered: 100, LateMs: late(1, 1000), ClientBusy: 0.3}, "", ""},
-		{"late", report.Phase{Seconds: 10, Offered: 100, LateMs: late(11, 1000)}, "late by 11.0 ms", ""},
+		{"late", report.Phase{Seconds: 10, Offered: 100, LateMs: late(11, 1000)}, "lagged by 11.0 ms", ""},
 		{"late when overloaded on purpose", report.Phase{Seconds: 10, Offered: 100, LateMs: late(50, 1000), Overload: true}, "", ""},
-		{"too few turns", report.Phase{Seconds: 100, Offered: 100, LateMs: late(1, 9000)}, "90 actions a second of the 100", ""},
-		{"too few turns when overloaded", report.Phase{Seconds: 100, Offered: 100, LateMs: late(1, 9000), Overload: true}, "90 actions", ""},
+		{"too few turns", report.Phase{Seconds: 100, Offered: 100, LateMs: late(1, 9000)}, "90 operations per second of the 100", ""},
+		{"too few turns when overloaded", report.Phase{Seconds: 100, Offered: 100, LateMs: late(1, 9000), Overload: true}, "90 operations", ""},
 		{"a schedule with fewer turns than most", report.Phase{Seconds: 6, Offered: 1000, LateMs: late(1, 5780)}, "", ""},
-		{"busy", report.Phase{Seconds: 10, ClientBusy: 0.95}, "", "busy 95 %"},
+		{"busy", report.Phase{Seconds: 10, ClientBusy: 0.95}, "", "busy 95%"},
 		{"others", report.Phase{Seconds: 10, OtherCores: 0.5}, "", "other processes used 0.50"},
 		{"stolen", report.Phase{Seconds: 10, StealCores: 0.2}, "", "hypervisor"},
 	} {

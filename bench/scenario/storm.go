@@ -17,7 +17,7 @@ func (*Storm) Name() string { return "storm" }
 
 // Doc of the scenario.
 func (*Storm) Doc() string {
-	return "all connections are cut at once and come back: the time until all are drained"
+	return "a reconnect storm: closes all connections at once, and measures the time until all clients have caught up"
 }
 
 // Flags of the scenario.

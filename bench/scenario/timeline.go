@@ -152,7 +152,7 @@ func (t *timeline) record() {
 
 	m := momentBetween(t.last, now, recent)
 	m.Phase, t.last = t.stage, now
-	line := fmt.Sprintf("%d of %d connected, %d messages open, %d errors", now.Live, now.Wanted, now.Open, m.Errors)
+	line := fmt.Sprintf("%d of %d connected, %d messages outstanding, %d errors", now.Live, now.Wanted, now.Open, m.Errors)
 	if !t.began.IsZero() {
 		m.At = t.secondOf(time.Now())
 		t.moments = append(t.moments, m)

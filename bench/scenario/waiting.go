@@ -20,15 +20,15 @@ func (*Waiting) Name() string { return "waiting" }
 
 // Doc of the scenario.
 func (*Waiting) Doc() string {
-	return "memory for each message that waits, as the slope between two sizes"
+	return "memory per queued message, calculated from measurements at two queue sizes"
 }
 
 // Flags of the scenario.
 func (s *Waiting) Flags(fs *flag.FlagSet) {
 	s.offline.Window = 16
 	fs.IntVar(&s.offline.Users, "users", 2000, "offline recipients, each with one sender")
-	fs.IntVar(&s.offline.Messages, "messages", 1000, "messages per recipient in the end; the first size has half of them")
-	fs.DurationVar(&s.offline.Rest, "rest", 200*time.Second, "wait at each size, for hibernation, a checkpoint and the return of free memory")
+	fs.IntVar(&s.offline.Messages, "messages", 1000, "final number of messages per recipient; the first measurement is taken at half this number")
+	fs.DurationVar(&s.offline.Rest, "rest", 200*time.Second, "idle time before each measurement, to allow for hibernation, a checkpoint and the release of free memory")
 }
 
 // Validate reports every invalid parameter.
@@ -67,10 +67,10 @@ func (s *Waiting) Run(ctx context.Context, env *Env) (_ *report.Result, err erro
 	env.vet(&sizes[0], &sizes[1])
 	first, second := float64(sizes[0].process.Anonymous), float64(sizes[1].process.Anonymous)
 	if first == 0 || second == 0 {
-		r.Note("waitingBytesPerMessage is left out: the server's anonymous memory is unknown")
+		r.Note("waitingBytesPerMessage is omitted: the server's anonymous memory is unknown")
 	} else if grown := growth(r, "waitingBytesPerMessage", second-first); grown >= first {
 		r.WaitingBytesPerMessage = grown / float64(half)
-		r.Note("waitingFixedBytes is left out: the memory more than doubled, so it is no line through the two sizes")
+		r.Note("waitingFixedBytes is omitted: the memory more than doubled between the two measurements, so its growth is not linear")
 	} else if grown > 0 {
 		r.WaitingBytesPerMessage, r.WaitingFixedBytes = grown/float64(half), first-grown
 	}

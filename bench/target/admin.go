@@ -302,7 +302,7 @@ func (a *Admin) makeSome(ctx context.Context, name func(int) string, from int, u
 		case <-time.After(bulkPause):
 		}
 	}
-	return fmt.Errorf("target: the node is unavailable: %d users are not made after %d tries", len(wanted), bulkTries)
+	return fmt.Errorf("target: the node is unavailable: %d users could not be created in %d attempts", len(wanted), bulkTries)
 }
 
 // askFor creates users in one request. A user is nil if the node was unavailable for it.
@@ -343,7 +343,7 @@ func (a *Admin) askFor(ctx context.Context, names []string, devices int) ([]*Use
 		}
 	}
 	if len(made.Users) != len(names) {
-		return nil, fmt.Errorf("target: %d users were asked for, and %d made", len(names), len(made.Users))
+		return nil, fmt.Errorf("target: %d users were requested, but %d were created", len(names), len(made.Users))
 	}
 	users := make([]*User, len(names))
 	for i, u := range made.Users {
@@ -351,7 +351,7 @@ func (a *Admin) askFor(ctx context.Context, names []string, devices int) ([]*Use
 		case u.Error != nil && u.Error.Code == "unavailable":
 			continue
 		case u.Error != nil:
-			return nil, fmt.Errorf("target: make user %s: %s: %s", u.User, u.Error.Code, u.Error.Message)
+			return nil, fmt.Errorf("target: create user %s: %s: %s", u.User, u.Error.Code, u.Error.Message)
 		}
 		users[i] = &User{Name: u.User}
 		for _, d := range u.Devices {

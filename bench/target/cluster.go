@@ -112,7 +112,7 @@ func (n *Node) Storage(ctx context.Context) (replicas int, history bool) {
 // it is ready, not until it has any replica.
 func (n *Node) Join(ctx context.Context) error {
 	if n.own == nil || n.own.next.Binary == "" {
-		return errors.New("target: only a cluster started by the bench itself may grow: use --self --nodes 3")
+		return errors.New("target: only a cluster started by the bench itself can be given more nodes: use --self --nodes 3")
 	}
 	n.own.next.earlier = len(n.All())
 	other, err := Self(ctx, n.own.next)

@@ -49,7 +49,7 @@ func Given(ctx context.Context, admins []string, credentials adminkey.Files, pid
 		}
 	}
 	if len(cluster.Members) > len(all) {
-		first.Uncovered = fmt.Sprintf("the cluster has %d nodes, and --admin names %d of them", len(cluster.Members), len(all))
+		first.Uncovered = fmt.Sprintf("the cluster has %d nodes, and --admin lists only %d of them", len(cluster.Members), len(all))
 	}
 	return first, nil
 }

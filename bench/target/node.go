@@ -248,7 +248,7 @@ func (n *Node) Start(ctx context.Context) error {
 		case <-n.own.ended:
 			return n.own.endError()
 		case <-ctx.Done():
-			return fmt.Errorf("target: the node did not get ready: %w", err)
+			return fmt.Errorf("target: the node did not become ready: %w", err)
 		case <-time.After(2 * time.Millisecond):
 		}
 	}

@@ -51,7 +51,7 @@ func TestBenchBesideABrokenBinary(t *testing.T) {
 	if code != 1 || !strings.Contains(string(said), "--beside "+other+": node 1") || !strings.Contains(string(said), "ended with exit status 2: unknown flag") {
 		t.Errorf("exit code %d, %v\n%s", code, err, said)
 	}
-	if strings.Contains(string(said), "devices made") {
+	if strings.Contains(string(said), "devices created") {
 		t.Errorf("this side was set up first, which can take minutes:\n%s", said)
 	}
 }

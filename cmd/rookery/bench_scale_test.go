@@ -44,7 +44,7 @@ func TestBenchBrowsersForgetsEarlierRuns(t *testing.T) {
 	args := []string{"browsers", "--accounts", t.TempDir(), "--sessions", "100", "--rest", "10ms", "--during", "100ms", "--serve-flag", "--hibernate-after=1s"}
 	first, progress := benchRun(t, append(args, "--serve-flag", "--history=1d")...)
 	second, _ := benchRun(t, append(args, "--serve-flag", "--loops=2")...)
-	if !first.Node.History || second.Node.History || !strings.Contains(progress, "tokens stay in "+args[2]) {
+	if !first.Node.History || second.Node.History || !strings.Contains(progress, "tokens are kept in "+args[2]) {
 		t.Errorf("history is %v in the first run, and %v in the second\n%s", first.Node.History, second.Node.History, progress)
 	}
 	if b := second.Browsers; b.Heartbeats == 0 && b.GarbagePerHeartbeat != 0 {

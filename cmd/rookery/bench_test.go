@@ -109,7 +109,7 @@ func TestBenchPairs(t *testing.T) {
 	if w := r.Phases[2]; w.Syncs == 0 || w.LogBytes == 0 || w.ResidentBytes == 0 || w.SentMs.Count < int64(w.Messages) {
 		t.Errorf("of the node: %+v", w)
 	}
-	if !strings.Contains(progress, "limit lifted: rate of sends") {
+	if !strings.Contains(progress, "limit overridden: rate of sends") {
 		t.Errorf("the output does not list the lifted limits:\n%s", progress)
 	}
 }
@@ -138,14 +138,14 @@ func TestBenchIdleOnSimulatedSockets(t *testing.T) {
 		t.Errorf("got %+v, %d sessions", r.Tally, r.Sessions)
 	}
 	weighed := r.BytesPerSession > 0 && r.Resident != nil && r.Resident.Heap != 0
-	leftOut := strings.Contains(strings.Join(r.Notes, " "), "bytesPerSession is left out") // so few sessions take only about 2 MiB
+	leftOut := strings.Contains(strings.Join(r.Notes, " "), "bytesPerSession is omitted") // so few sessions take only about 2 MiB
 	if weighed == leftOut || r.MaxPauseMs == 0 || r.MaxStallMs == 0 {
 		t.Errorf("figures are missing: %+v, %+v", r, r.Resident)
 	}
 	if weighed && math.Abs(r.Resident.Sum()-r.BytesPerSession) > 1 {
 		t.Errorf("the parts are %v, the whole %v", r.Resident.Sum(), r.BytesPerSession)
 	}
-	if !strings.Contains(progress, "limit lifted: descriptors") || !slices.ContainsFunc(r.Node.Lifted, func(s string) bool { return strings.Contains(s, "simulated sockets") }) {
+	if !strings.Contains(progress, "limit overridden: descriptors") || !slices.ContainsFunc(r.Node.Lifted, func(s string) bool { return strings.Contains(s, "simulated sockets") }) {
 		t.Errorf("the report does not list the lifted limits: %v\n%s", r.Node.Lifted, progress)
 	}
 	if !slices.ContainsFunc(r.Notes, func(s string) bool { return strings.Contains(s, "400 of the 600") }) {
@@ -227,9 +227,9 @@ func TestBenchCalls(t *testing.T) {
 		{[]string{"pairs", "--self", "--dir", t.TempDir(), "--users", "3"}, 2, "even"},
 		{[]string{"pairs", "--admin", filepath.Join(t.TempDir(), "nobody.sock")}, 1, "nobody.sock"},
 		{[]string{"phones", "--self", "--resident", "--hibernate-after", "5s"}, 2, "cannot be combined"},
-		{[]string{"pairs", "--runs", "0", "--json", filepath.Join(t.TempDir(), "absent", "result.json")}, 2, "json: the folder"},
-		{[]string{"compare", empty, empty}, 1, "names no scenario"},
-		{[]string{"pairs", "--require", "deliverMs.p98<1"}, 2, "no figure deliverMs.p98"},
+		{[]string{"pairs", "--runs", "0", "--json", filepath.Join(t.TempDir(), "absent", "result.json")}, 2, "json: the directory"},
+		{[]string{"compare", empty, empty}, 1, "is not a benchmark result"},
+		{[]string{"pairs", "--require", "deliverMs.p98<1"}, 2, "no metric deliverMs.p98"},
 		{[]string{"pairs", "--addr", "localhost"}, 2, "HOST:PORT"},
 		{[]string{"phones", "--rate", "100,0,300"}, 2, "rate: 0"},
 		{[]string{"phones", "--connects", "1000"}, 2, "offline users"},

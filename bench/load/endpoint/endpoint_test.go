@@ -60,7 +60,7 @@ func TestReach(t *testing.T) {
 		{addresses: secure, want: "use https://"},
 		{addresses: "https://" + plain, want: "use http://"},
 		{addresses: plain + ",https://" + secure, want: "--ca"},
-		{addresses: "http://127.0.0.1:" + port + "/other", want: "answers 404"},
+		{addresses: "http://127.0.0.1:" + port + "/other", want: "returned status 404"},
 	} {
 		var given []Endpoint
 		for address := range strings.SplitSeq(c.addresses, ",") {

@@ -85,7 +85,7 @@ func (e Endpoint) try(ctx context.Context) error {
 	case status == http.StatusSwitchingProtocols:
 		return nil
 	case errors.As(err, &untrusted):
-		return fmt.Errorf("%w; use the certificate's name, and give its authority with --ca FILE", err)
+		return fmt.Errorf("%w; use the host name in the certificate, and pass its CA with --ca FILE", err)
 	case errors.As(err, &notTLS):
 		return errors.New("it does not speak TLS: use http://")
 	case errors.As(err, &network) && network.Op == "dial":
@@ -95,9 +95,9 @@ func (e Endpoint) try(ctx context.Context) error {
 	case err != nil:
 		return fmt.Errorf("%w: %w", errDown, err)
 	case status >= http.StatusInternalServerError:
-		return fmt.Errorf("%w: %s answers %d", errDown, SocketPath, status)
+		return fmt.Errorf("%w: %s returned status %d", errDown, SocketPath, status)
 	}
-	return fmt.Errorf("%s answers %d instead of opening a WebSocket: give a node's client address, or a proxy that passes upgrades", SocketPath, status)
+	return fmt.Errorf("%s returned status %d instead of opening a WebSocket: use a node's client address, or a proxy that passes upgrades", SocketPath, status)
 }
 
 func (e Endpoint) upgrade(ctx context.Context) (status int, err error) {
