@@ -2,41 +2,61 @@ openapi: 3.1.0
 info:
   title: Rookery
   version: "1"
-  summary: The REST calls of a Rookery node.
+  summary: The REST API of a Rookery node.
   description: |
-    Accounts, devices, tokens, profiles, blocks, groups and media, and messages for clients
-    without a WebSocket. docs/protocol.md describes the WebSocket, which shares
-    this port and schema, and defines the terms.
+    The REST API manages accounts, devices, tokens, profiles, blocks, groups and media. It also lets a client send and receive messages
+    without a WebSocket. docs/protocol.md describes the WebSocket protocol, which uses the same port and the same schema.
 
-    - Bodies other than files are JSON with `Content-Type: application/json` (enforced only for browsers),
-      at most 64 KiB (512 KiB for a message, a new group, a status post, a lookup or an upload of prekeys) and 32 levels deep.
-      A field that is unknown, repeated, of the wrong type or not UTF-8 is refused by name, and nothing changes.
-    - A call that deletes, removes or bans also refuses a parameter or a body that it does not take. `{}` counts as no body.
-    - 64-bit numbers (`seq`, `order`, `time`) are strings; numbers are accepted too.
-      `null` is the same as an omitted field. Other forms of protobuf's JSON mapping, such as
-      an enum's number, are accepted, but use the forms given here. Ignore unknown
-      fields in responses.
-    - Lengths are in bytes of UTF-8, which JSON Schema cannot express. The formats
-      `max-N-bytes` and `M-to-N-bytes` give them. `uint64` is a 64-bit number.
-    - Every error is `application/problem+json`; decide by `code`, then `reason`.
-      429 and 503 carry `Retry-After`, and 401 carries `WWW-Authenticate`. Each call lists its
-      responses; `default` covers the rest, such as 500 `internal`, a server bug.
-      An unknown path gets 404, and an unknown method 405 with `Allow`.
-      Invalid HTTP (a bad request line, headers above 16 KiB) gets a plain 400,
-      417 or 431, and the connection is closed.
-    - HEAD works wherever GET does, with the same headers.
-    - A call or option that a new version adds gets 409 `failed_precondition` until the operator
-      has finished the upgrade (docs/upgrading.md).
-    - After 503 with reason `outcome_unknown`, the request may or may not have taken effect.
-      A message is always safe to resend with its id; for other calls, check before repeating.
-    - By default a device may make 64 requests a second, with a burst of 512. A request that
-      changes a profile, a block, a group or its own keys, unlinks, or gets a token, counts as 8. A group's members,
-      messages or receipts count as 4. Every 4 members of a new group, and every 4 listed
-      groups, add 1. A refusal may take 250 ms.
-      Registration and calls that take a password are also limited per address (or
-      IPv6 /64) and per user, to 5 a second with a burst of 50.
-    - The response comes within 5 s of the request's last byte, or of the end of `wait`.
-      Storing a file may take longer.
+    The descriptions use the following terms:
+
+    - A **device** is one logged-in client of a user. Logging in *links* a device to the account, and logging out *unlinks* the device.
+    - A **mailbox** is a user's queue of **entries**: messages, receipts and events. A device acknowledges (*acks*) the entries that it has stored.
+    - **`seq`** is the sequence number of an entry in a mailbox. **`order`** is the sequence number of a message in a conversation.
+    - A **frame** is one message of the WebSocket protocol. Several REST calls take or return the JSON form of a frame.
+    - A **backend** is your application's own server. It uses an API key to call the **server API**, whose paths begin with `/v1/server`.
+    - An **issuer token** is a token from an external identity provider.
+
+    Requests and responses follow these rules:
+
+    - Except for files, every body is JSON with `Content-Type: application/json`. The server enforces that header only for requests from browsers.
+    - A JSON body can be at most 64 KiB in size and 32 levels deep. The size limit is 512 KiB for sending a message, creating a group,
+      posting a status, looking up users and uploading prekeys.
+    - The server refuses a request if a field is unknown, is repeated, has the wrong type or is not valid UTF-8. The error identifies the field,
+      and the request has no effect.
+    - A call that deletes, removes or bans something also refuses any unexpected parameter or body. An empty object, `{}`, is treated as no body.
+    - 64-bit numbers, such as `seq`, `order` and `time`, are encoded as JSON strings. Requests may also use JSON numbers. The format `uint64` marks these fields.
+    - A field that is `null` is treated as omitted.
+    - The server also accepts the other forms of protobuf's JSON mapping, such as a number in place of an enum's name. Use the forms documented here.
+    - Clients must ignore unknown fields in responses.
+    - String lengths are measured in bytes of UTF-8. JSON Schema cannot express such limits, so they appear as the formats `max-N-bytes` and `M-to-N-bytes`.
+    - Every path that supports GET also supports HEAD, which returns the same headers.
+    - The server responds within 5 s of receiving the last byte of the request. For a long poll, the 5 s start when the `wait` period ends.
+      Storing a file can take longer.
+
+    Errors are reported as follows:
+
+    - Every error has an `application/problem+json` body. To handle an error, check its `code` first, and then its `reason`.
+    - 429 and 503 responses have a `Retry-After` header. 401 responses have a `WWW-Authenticate` header.
+    - Each call lists its expected responses. Any call can also return other errors, which the OpenAPI file lists as `default`.
+      An example is 500 `internal`, which indicates a bug in the server.
+    - An unknown path returns 404. An unsupported method returns 405 with an `Allow` header.
+    - If a request is not valid HTTP, the server returns a plain 400, 417 or 431 and closes the connection. Examples are a malformed request line,
+      and headers larger than 16 KiB.
+    - A call or option that was added in a new version returns 409 `failed_precondition` until the operator has finished the upgrade.
+      See docs/upgrading.md.
+    - After a 503 with the reason `outcome_unknown`, the request may or may not have taken effect. It is always safe to resend a message with the same id.
+      Before you retry any other call, check whether it took effect.
+
+    The following rate limits apply by default:
+
+    - Each device can make 64 requests per second, with a burst of 512. Expensive calls count as several requests towards this limit.
+    - A call counts as 8 requests if it changes a profile, a block, a group or the device's own keys. Unlinking a device and getting a token
+      also count as 8 requests each.
+    - Listing a group's members, messages or receipts counts as 4 requests.
+    - Creating a group counts as one extra request for every 4 members. Listing groups counts as one extra request for every 4 groups.
+    - Registration and calls that take a password are also limited to 5 per second, with a burst of 50. This limit applies to each user, and to each
+      client address (for IPv6, to each /64 network).
+    - The server may delay a rate-limit error by up to 250 ms.
   license: { name: see LICENSE }
 servers:
   - url: http://127.0.0.1:8080
@@ -47,34 +67,28 @@ tags:
   - { name: devices }
   - { name: messages }
   - name: contacts
-    description: |
-      docs/reference/contacts.md explains who sees a status post.
+    description: docs/reference/contacts.md explains who can see a status post.
   - name: conversations
-    description: |
-      docs/reference/conversations.md explains what is listed and counted.
+    description: docs/reference/conversations.md explains which conversations are listed, and how unread messages are counted.
   - name: keys
-    description: |
-      docs/reference/prekeys.md explains the key directory.
+    description: docs/reference/prekeys.md explains the key directory, in which devices publish their public keys for end-to-end encryption.
   - name: groups
     description: |
       docs/reference/groups.md explains roles, events and receipts.
   - name: media
-    description: |
-      docs/reference/media.md explains lifetime, links and limits.
+    description: docs/reference/media.md explains the lifetime of files, signed links and limits.
   - name: vault
-    description: |
-      docs/reference/media.md explains what a vault keeps.
+    description: The vault is an account's encrypted backup. docs/reference/media.md explains what the vault stores.
   - name: uploads
-    description: |
-      Resumable uploads by tus 1.0. Responses carry `Tus-Resumable`. A client that cannot send PATCH
-      or DELETE may POST to the upload with `X-HTTP-Method-Override`.
+    description: >-
+      These calls implement resumable uploads with the tus 1.0 protocol. Responses have a `Tus-Resumable` header. If a client cannot send PATCH or
+      DELETE, it can send a POST to the upload's URL with the `X-HTTP-Method-Override` header.
   - name: server
-    description: |
-      For an application's backend, with an API key; see docs/developers/backend.md. A key may make 5,000 requests a second
-      on each node by default.
+    description: >-
+      These calls are for an application's backend, and require an API key. See docs/developers/backend.md. By default, each key can make 5,000
+      requests per second on each node.
   - name: push
-    description: |
-      docs/reference/push.md explains when a device is notified.
+    description: docs/reference/push.md explains when a device receives a push notification.
   - { name: users }
   - { name: node }
 
@@ -83,13 +97,13 @@ paths:
     get:
       tags: [contacts]
       operationId: searchUsers
-      summary: Search the directory of users
-      description: Without the setting `directory` it gets 409.
+      summary: Search the user directory
+      description: The call returns 409 unless the `directory` setting is enabled.
       parameters:
-        - { name: q, in: query, required: true, description: "1 to 16 words, in at most 1,024 bytes. Each must begin a word of the id or the name.", schema: { type: string } }
+        - { name: q, in: query, required: true, description: "The query: 1 to 16 words, at most 1,024 bytes in total. Each word must be a prefix of a word in the user's id or name.", schema: { type: string } }
       responses:
         "200":
-          description: The first 20 matches, by id.
+          description: The first 20 matching users, sorted by id.
           content:
             application/json:
               schema:
@@ -106,7 +120,7 @@ paths:
                         name: { type: string }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "The setting `users-cannot` forbids it.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "The `users-cannot` setting forbids this action.", $ref: "#/components/responses/PermissionDenied" }
         "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -116,11 +130,13 @@ paths:
       operationId: register
       summary: Register a user
       description: |
-        The ids `.` and `..` are refused. A login finds the account in any case.
-        With a registration webhook, the operator's service decides. It sees the user id, the
-        name, the client's address and `proof`, never the password, and may be called again for
-        a repeated request. 503 means that no user was registered.
-        With an external identity provider there is no registration: see `login`.
+        The user ids `.` and `..` cannot be registered. When the user logs in later, the id is matched case-insensitively.
+
+        If a registration webhook is configured, the operator's service decides whether to accept the registration. The service receives the user id,
+        the name, the client's address and `proof`, but never the password. If the client retries the request, the service may be called again. A 503
+        response means that no user was registered.
+
+        If the server uses an external identity provider, registration is disabled, and `login` creates the account instead.
       security: []
       requestBody:
         required: true
@@ -134,12 +150,12 @@ paths:
                 user: { $ref: "#/components/schemas/UserId" }
                 name: { $ref: "#/components/schemas/Name" }
                 password: { $ref: "#/components/schemas/NewPassword" }
-                invite: { type: string, description: The code or the link of an invitation. Required if registration is by invitation. }
-                proof: { type: string, maxLength: 4096, format: max-4096-bytes, description: "For a registration webhook: whatever its operator requires, such as a code." }
+                invite: { type: string, description: An invitation code or link. Required if registration is by invitation only. }
+                proof: { type: string, maxLength: 4096, format: max-4096-bytes, description: "A value that the server passes to the registration webhook, such as a verification code. The operator decides what is required." }
             example: { user: alice, name: Alice, password: correct horse }
       responses:
         "201":
-          description: Registered. No device is linked yet.
+          description: The user is registered. The account has no linked device yet.
           content:
             application/json:
               schema:
@@ -148,8 +164,8 @@ paths:
                 properties: { user: { $ref: "#/components/schemas/UserId" } }
               example: { user: alice }
         "400": { $ref: "#/components/responses/InvalidArgument" }
-        "403": { description: "Reason `registration_closed`, `invite_required`, `registration_refused` (the detail is the operator's message) or `outside_issuer`.", $ref: "#/components/responses/PermissionDenied" }
-        "409": { description: "`already_exists`: the id is taken, in this or another case.", $ref: "#/components/responses/Conflict" }
+        "403": { description: "The reason is `registration_closed`, `invite_required`, `registration_refused` or `outside_issuer`. With `registration_refused`, `detail` contains the operator's message.", $ref: "#/components/responses/PermissionDenied" }
+        "409": { description: "`already_exists`: the id is already registered. The comparison ignores case.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -161,14 +177,16 @@ paths:
     get:
       tags: [users]
       operationId: getProfile
-      summary: The profile of a user, as far as you may see it
+      summary: Get a user's profile
       responses:
         "200":
-          description: The profile. Empty and hidden fields are omitted; `privacy` appears only in your own. Under `look-up`, a user whom you know only as an author has only `name`, `picture` and `bot`.
+          description: >-
+            The profile. Fields that are empty or hidden from you are omitted. Only your own profile includes `privacy`. If the `users-cannot` setting
+            includes `look-up`, and you know the user only as the author of a message, the profile has only `name`, `picture` and `bot`.
           content: { application/json: { schema: { $ref: "#/components/schemas/Profile" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "The setting `users-cannot` forbids it.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "The `users-cannot` setting forbids this action.", $ref: "#/components/responses/PermissionDenied" }
         "404": { $ref: "#/components/responses/NotFound" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -176,8 +194,8 @@ paths:
     patch:
       tags: [users]
       operationId: patchProfile
-      summary: Change your profile
-      description: Omitted fields are unchanged, also within `privacy`.
+      summary: Update your profile
+      description: Fields that you omit keep their current values. The same applies to the fields inside `privacy`.
       requestBody:
         required: false
         content:
@@ -187,7 +205,7 @@ paths:
               additionalProperties: false
               properties:
                 name: { $ref: "#/components/schemas/Name" }
-                picture: { type: string, maxLength: 256, format: max-256-bytes, description: An opaque id. }
+                picture: { type: string, maxLength: 256, format: max-256-bytes, description: An opaque id that identifies the picture. }
                 about: { type: string, maxLength: 512, format: max-512-bytes }
                 privacy: { $ref: "#/components/schemas/Privacy" }
             example: { about: Climbing, privacy: { lastSeen: CONTACTS } }
@@ -198,7 +216,7 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/PermissionDenied" }
-        "409": { description: "`picture` is already the picture of 256 users and groups.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "256 users and groups already use this `picture`, which is the limit.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -208,9 +226,10 @@ paths:
       operationId: deleteAccount
       summary: Delete your account
       description: |
-        Unlinks all devices, ends their sessions and deletes their waiting messages. Requires the
-        password or, with an external identity provider, an issuer token for this user
-        that names no device. If that token has the claim `auth_time`, it must be at most 10 minutes ago.
+        Unlinks all of your devices, closes their sessions and deletes their queued messages.
+
+        The request must include your password. If the server uses an external identity provider, include an issuer token for your user instead. The
+        issuer token must not specify a device. If the token has an `auth_time` claim, that time must be within the last 10 minutes.
       requestBody:
         required: true
         content:
@@ -225,10 +244,10 @@ paths:
                 - required: [password]
                 - required: [token]
       responses:
-        "204": { description: Deleted. }
+        "204": { description: The account is deleted. }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "Another user's account; or reason `wrong_password` (also for a wrong token, or one from an old login) or `outside_issuer`.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "The account belongs to another user, or the reason is `wrong_password` or `outside_issuer`. `wrong_password` is also returned if the issuer token is wrong, or its login is too old.", $ref: "#/components/responses/PermissionDenied" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -241,7 +260,7 @@ paths:
       tags: [accounts]
       operationId: setPassword
       summary: Change your password
-      description: Devices stay linked and tokens stay valid, unless `logoutOthers` is set.
+      description: Your devices remain linked and their tokens remain valid, unless you set `logoutOthers`.
       requestBody:
         required: true
         content:
@@ -253,12 +272,12 @@ paths:
               properties:
                 old: { $ref: "#/components/schemas/Password" }
                 new: { $ref: "#/components/schemas/NewPassword" }
-                logoutOthers: { type: boolean, description: Unlinks all other devices and the evicted ones. Their sessions have ended when the answer comes. }
+                logoutOthers: { type: boolean, description: "Unlinks all of your other devices, including devices that the server has evicted. Their sessions are closed before the call returns." }
       responses:
-        "204": { description: Changed. }
+        "204": { description: The password is changed. }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "Another user's account; or reason `wrong_password` or `outside_issuer`.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "The account belongs to another user, or the reason is `wrong_password` or `outside_issuer`.", $ref: "#/components/responses/PermissionDenied" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -271,11 +290,13 @@ paths:
       tags: [users]
       operationId: listBlocks
       summary: List the users that you have blocked
-      description: In order of id. While `end` is false, ask again with `after` set to `next`. A page may be short or empty before the end.
+      description: >-
+        The users are sorted by id. To get the next page, set `after` to the response's `next`, and continue until `end` is true. A page can be short
+        or empty even if more pages follow.
       parameters:
         - name: after
           in: query
-          description: Only users with a higher id.
+          description: Returns only users whose id sorts after this value.
           allowEmptyValue: true
           schema: { type: string, pattern: "^([A-Za-fh-z0-9+_.@ -][A-Za-z0-9+_.@ -]{0,63}|g([A-Za-z0-9+.@ -][A-Za-z0-9+_.@ -]{0,62})?)?$" }
         - name: limit
@@ -283,7 +304,7 @@ paths:
           schema: { type: integer, minimum: 1, maximum: 256, default: 100 }
       responses:
         "200":
-          description: A page.
+          description: One page of results.
           content:
             application/json:
               schema:
@@ -291,7 +312,7 @@ paths:
                 required: [users, next, end]
                 properties:
                   users: { type: array, items: { $ref: "#/components/schemas/UserId" } }
-                  next: { type: string, description: The `after` of the next page. }
+                  next: { type: string, description: Pass this value as `after` to get the next page. }
                   end: { type: boolean }
               example: { users: [mallory], next: mallory, end: true }
         "400": { $ref: "#/components/responses/InvalidArgument" }
@@ -313,13 +334,15 @@ paths:
       tags: [users]
       operationId: block
       summary: Block a user
-      description: A blocked user's messages get `sent` and are dropped. That user sees what the privacy setting `NOBODY` shows, and no `picture` or `about`. The block ends if its account is deleted.
+      description: >-
+        The server drops messages from a blocked user, but still confirms them to that user with `sent`. The blocked user sees your profile as if your
+        privacy settings were `NOBODY`, and cannot see your `picture` or `about`. The block is removed if the blocked user's account is deleted.
       responses:
         "204": { description: "The user is blocked." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/PermissionDenied" }
-        "409": { description: "`failed_precondition`: the limit of 4096 blocked users is reached.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "`failed_precondition`: you have reached the limit of 4,096 blocked users.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -340,11 +363,10 @@ paths:
     post:
       tags: [devices]
       operationId: login
-      summary: Log in, which links a new device
-      description: |
-        Takes `user` and `password`. With an external identity provider it takes instead, as the
-        bearer token, an issuer token that names no device; `user` is then optional, and the
-        account is created on first use.
+      summary: Log in and link a new device
+      description: >-
+        Pass `user` and `password` in the body. If the server uses an external identity provider, pass an issuer token as the bearer token instead.
+        The issuer token must not specify a device. With an issuer token, `user` is optional, and the first login creates the account.
       security:
         - {}
         - token: []
@@ -358,21 +380,21 @@ paths:
               properties:
                 user: { $ref: "#/components/schemas/UserId" }
                 password: { $ref: "#/components/schemas/Password" }
-                deviceName: { type: string, maxLength: 64, format: max-64-bytes, description: For the list of devices. }
-                backlog: { type: boolean, description: Is ignored. }
-                encryptedBacklog: { type: boolean, description: Is ignored. }
-                replaceOldest: { type: boolean, description: "At the limit of devices, unlinks the one that was seen least recently." }
+                deviceName: { type: string, maxLength: 64, format: max-64-bytes, description: The name to show in the user's device list. }
+                backlog: { type: boolean, description: The server ignores this field. }
+                encryptedBacklog: { type: boolean, description: The server ignores this field. }
+                replaceOldest: { type: boolean, description: "If the user already has the maximum number of devices, unlinks the least recently seen device." }
               dependentRequired:
                 password: [user]
             example: { user: alice, password: correct horse, deviceName: phone }
       responses:
         "201":
-          description: The device, its first token and its refresh token. Log in once per device, then renew the token.
+          description: The new device, with its first token and its refresh token. Log in only once on each device, and renew the token after that.
           content: { application/json: { schema: { $ref: "#/components/schemas/Token" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
-        "401": { description: "User or password, or the issuer token, is wrong.", $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "Reason `outside_issuer`: passwords are disabled. Without a reason: `user` does not match the token.", $ref: "#/components/responses/PermissionDenied" }
-        "409": { description: "Reason `too_many_devices`: unlink one of `devices`, or set `replaceOldest`.", $ref: "#/components/responses/Conflict" }
+        "401": { description: "The user id, the password or the issuer token is wrong.", $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "With the reason `outside_issuer`, password login is disabled. If there is no reason, `user` does not match the issuer token.", $ref: "#/components/responses/PermissionDenied" }
+        "409": { description: "The reason is `too_many_devices`. Unlink one of the devices that the error lists in `devices`, or set `replaceOldest`.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -399,12 +421,12 @@ paths:
                         device: { $ref: "#/components/schemas/DeviceId" }
                         name: { type: string }
                         linkedAt: { type: string, format: date-time }
-                        lastSeen: { type: string, format: date-time, description: "When it was last used." }
+                        lastSeen: { type: string, format: date-time, description: "When the device was last used." }
                         current: { type: boolean, description: True for the calling device. }
                   firstDevice:
                     type: integer
                     minimum: 1
-                    description: The lowest device id that this account can have had. A lower id belonged to a deleted account of the same name.
+                    description: The lowest device id that can belong to this account. Lower device ids belonged to a deleted account with the same user id.
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -432,7 +454,7 @@ paths:
                 name: { type: string, minLength: 1, maxLength: 64, format: max-64-bytes }
             example: { name: Kitchen tablet }
       responses:
-        "204": { description: Renamed. }
+        "204": { description: The device is renamed. }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such device.", $ref: "#/components/responses/NotFound" }
@@ -444,11 +466,14 @@ paths:
       tags: [devices]
       operationId: unlinkDevice
       summary: Unlink one of your devices
-      description: >-
-        Returns once the device's tokens and sessions have ended, and your groups know. A device logs out by unlinking itself. After
-        `outcome_unknown`, repeat the call: 404, or 401 for your own device, means unlinked.
+      description: |
+        To log out, a device unlinks itself. The call returns after the device's tokens are revoked, its sessions are closed, and your groups have
+        recorded the change.
+
+        After an `outcome_unknown` error, retry the call. If the retry returns 404, the device is unlinked. If the device was unlinking itself, a 401
+        means the same.
       responses:
-        "204": { description: Unlinked. }
+        "204": { description: The device is unlinked. }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such device.", $ref: "#/components/responses/NotFound" }
@@ -462,9 +487,10 @@ paths:
       operationId: unlinkEvictedDevices
       summary: Make your evicted devices erase their chats
       description: >-
-        The devices that the server has unlinked for absence or `replaceOldest` then get `device_unlinked` in place of `device_lost`.
+        An evicted device is a device that the server has unlinked, either because it was inactive or because a login set `replaceOldest`. After this
+        call, your evicted devices get the error reason `device_unlinked` instead of `device_lost`.
       responses:
-        "204": { description: "Done, even if there were none." }
+        "204": { description: "The call succeeded. This status is also returned if you have no evicted devices." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "429": { $ref: "#/components/responses/RateLimited" }
@@ -477,17 +503,26 @@ paths:
       operationId: renewToken
       summary: Renew a device's token
       description: |
-        Takes a valid token and no body; or `refreshToken` alone; or `user`, `device` and `password` and no token.
-        With an external identity provider, an issuer token that names no device, together
-        with `device`, replaces the password.
+        Authenticate in one of three ways:
+
+        - Send a valid token, and no body.
+        - Send only `refreshToken`.
+        - Send `user`, `device` and `password`, and no token.
+
+        If the server uses an external identity provider, send an issuer token and `device` instead of the password. The issuer token must not specify
+        a device.
       parameters:
         - name: serverId
           in: query
-          description: From the device's last token. If it is not this server's, a 401 has the reason `other_server`.
+          description: >-
+            The `serverId` that was returned with the device's last token. If it does not match this server, a 401 response has the reason
+            `other_server`.
           schema: { type: string }
         - name: reportLost
           in: query
-          description: With `refreshToken`, and the device's last token in `Authorization`. If a restore has lost the device, or the server has unlinked it by itself, the 401 has the reason `device_lost`.
+          description: >-
+            Makes a 401 response have the reason `device_lost` if the device was lost in a restore, or was unlinked automatically by the server.
+            Requires `refreshToken` in the body, and the device's last token in `Authorization`.
           schema: { type: boolean }
       security:
         - token: []
@@ -503,17 +538,17 @@ paths:
                 user: { $ref: "#/components/schemas/UserId" }
                 device: { $ref: "#/components/schemas/DeviceId" }
                 password: { $ref: "#/components/schemas/Password" }
-                refreshToken: { type: string, description: From the login. It is valid for as long as the device is linked. }
+                refreshToken: { type: string, description: The refresh token that the login returned. It is valid for as long as the device is linked. }
               dependentRequired:
                 user: [device]
                 password: [user, device]
       responses:
         "201":
-          description: The token. The old one stays valid until it expires.
+          description: The new token. The previous token remains valid until it expires.
           content: { application/json: { schema: { $ref: "#/components/schemas/Token" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "Reason `outside_issuer`: passwords are disabled. Without a reason: `user` does not match the token.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "With the reason `outside_issuer`, password login is disabled. If there is no reason, `user` does not match the issuer token.", $ref: "#/components/responses/PermissionDenied" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -523,11 +558,13 @@ paths:
     post:
       tags: [accounts]
       operationId: redeemCode
-      summary: Redeem the web app's authorization code at the identity provider
+      summary: Exchange the web app's authorization code for the identity provider's tokens
       description: |
-        The node sends the code to the provider's token endpoint, as the client `issuer-client-id` and
-        with its secret, if it has one. It makes no other grant, and never returns a refresh token.
-        A call counts as a login of its address. A node makes at most 32 at once, for up to 10 s each.
+        The node sends the authorization code to the provider's token endpoint. The node identifies itself with the `issuer-client-id` setting, and
+        with the client secret if one is configured. It supports no other OAuth grant type, and never returns a refresh token.
+
+        Each call counts as a login attempt towards the rate limit of the client's address. A node runs at most 32 exchanges concurrently, and each
+        exchange times out after 10 s.
       security: []
       requestBody:
         required: true
@@ -539,11 +576,11 @@ paths:
               required: [code, codeVerifier, redirectUri]
               properties:
                 code: { type: string, minLength: 1, maxLength: 8192, format: max-8192-bytes }
-                codeVerifier: { type: string, pattern: "^[A-Za-z0-9._~-]{43,128}$", description: PKCE's verifier. }
-                redirectUri: { type: string, minLength: 1, maxLength: 2048, format: max-2048-bytes, description: As in the authorization request. }
+                codeVerifier: { type: string, pattern: "^[A-Za-z0-9._~-]{43,128}$", description: The PKCE code verifier. }
+                redirectUri: { type: string, minLength: 1, maxLength: 2048, format: max-2048-bytes, description: The redirect URI that was used in the authorization request. }
       responses:
         "200":
-          description: The provider's tokens. One of them is the issuer token for `POST /v1/devices`, which verifies it.
+          description: The provider's tokens. Pass one of them as the issuer token to `POST /v1/devices`, which verifies the token.
           content:
             application/json:
               schema:
@@ -553,8 +590,8 @@ paths:
                   idToken: { type: string }
                   accessToken: { type: string }
         "400": { $ref: "#/components/responses/InvalidArgument" }
-        "403": { description: The provider refused the code or the client., $ref: "#/components/responses/PermissionDenied" }
-        "404": { description: The node serves no web app that logs in at a provider., $ref: "#/components/responses/NotFound" }
+        "403": { description: The identity provider rejected the authorization code or the OAuth client., $ref: "#/components/responses/PermissionDenied" }
+        "404": { description: This node does not serve a web app that logs in through an identity provider., $ref: "#/components/responses/NotFound" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -565,15 +602,15 @@ paths:
       tags: [messages]
       operationId: send
       summary: Send a message
-      description: |
-        Takes the fields of the `send` frame. The id, in the body or as Idempotency-Key, makes
-        the call safe to repeat: a message is accepted once. To keep the order within a
-        conversation, wait for each response before the next send.
+      description: >-
+        The body has the same fields as the WebSocket `send` frame. Pass the message id in the body or in the `Idempotency-Key` header. The server
+        accepts each id only once, so the call is safe to retry. To keep the messages of a conversation in order, wait for each response before you
+        send the next message.
       parameters:
         - name: Idempotency-Key
           in: header
           required: false
-          description: The message id, optionally in double quotes. It must equal `id` if both are given.
+          description: The message id, optionally in double quotes. If the body also has an `id`, the two must be equal.
           schema: { $ref: "#/components/schemas/MessageId" }
       requestBody:
         required: true
@@ -583,63 +620,65 @@ paths:
             example: { id: 01935b3e-6f2c-7a4e-9d1b-2c3d4e5f6a7b, to: { user: bob }, kind: TEXT, payload: aGVsbG8= }
       responses:
         "200":
-          description: The message is on disk. `duplicate` is set if it was accepted earlier.
+          description: The message is stored on disk. `duplicate` is true if the server had already accepted this message.
           content: { application/json: { schema: { $ref: "#/components/schemas/Sent" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "You are not a member of that group, or only its admins may send; or `users-cannot` forbids it.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "You are not a member of the group, only admins may send to the group, or the `users-cannot` setting forbids the message.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such user.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "Reason `devices_mismatch`, with `missing` and `extra`; or `members_changed`, if `epoch` is not the group's.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "With the reason `devices_mismatch`, `payloads` does not match the current devices, and the error lists the differences in `missing` and `extra`. With the reason `members_changed`, `epoch` is not the group's current epoch.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
-        "507": { description: "The recipient's mailbox is full, or this sender's share of it.", $ref: "#/components/responses/MailboxFull" }
+        "507": { description: "The recipient's mailbox is full, or the sender has used up their share of that mailbox.", $ref: "#/components/responses/MailboxFull" }
         default: { $ref: "#/components/responses/Problem" }
     get:
       tags: [messages]
       operationId: listMessages
-      summary: List the entries waiting for this device
+      summary: List the entries queued for this device
       description: |
-        Returns the frames that the WebSocket would deliver, including receipts and
-        events, in `seq` order, starting after this device's last ack. While `end` is false,
-        ask again with `after` set to `next`. With a filter, a page may be empty before the
-        end. Only an ack removes entries.
+        Returns the frames that the WebSocket would deliver, including receipts and events. The entries are sorted by `seq`, and start after this
+        device's last ack. Listing does not remove entries from the mailbox. To remove them, ack them.
+
+        To get the next page, set `after` to the response's `next`, and continue until `end` is true. If you use a filter, a page can be empty even if
+        more pages follow.
       parameters:
         - name: after
           in: query
-          description: Only entries with a higher seq.
+          description: Returns only entries whose `seq` is greater than this value.
           schema: { type: string, pattern: "^[0-9]+$", format: uint64 }
         - name: limit
           in: query
-          description: The most entries to examine. Filters and the page size limit may give fewer.
+          description: The maximum number of entries to examine. A page can contain fewer entries, because of filters or the limit on page size.
           schema: { type: integer, minimum: 1, maximum: 256, default: 100 }
         - name: conversation
           in: query
-          description: "Only messages, receipts and group events of this conversation: `bob`, `user:bob` or `group:g_...`. A plus sign need not be escaped: a space is read as a plus."
+          description: >-
+            Returns only the messages, receipts and group events of this conversation, such as `bob`, `user:bob` or `group:g_...`. You do not need to
+            escape a plus sign, because the server reads a space as a plus sign.
           schema:
             type: string
             pattern: "^(user:)?([A-Za-fh-z0-9+_.@ -][A-Za-z0-9+_.@ -]{0,63}|g([A-Za-z0-9+.@ -][A-Za-z0-9+_.@ -]{0,62})?)$|^group:g_[A-Za-z0-9+_.@ -]{1,62}$"
         - name: id
           in: query
-          description: Only the message with this id.
+          description: Returns only the message with this id.
           schema: { $ref: "#/components/schemas/MessageId" }
         - name: wait
           in: query
-          description: |
-            Long poll. If nothing that matches the filters is stored after `after`, the request waits
-            this long, at most 60 s, for an entry. On timeout it returns an empty page. A device may
-            have at most 4 requests waiting.
+          description: >-
+            Enables long polling. If no entry beyond `after` matches the filters, the request waits up to this long for one. The maximum is 60 s. If
+            the wait times out, the response is an empty page. A device can have at most 4 long polls open.
           schema: { type: string, pattern: "^(0|([0-9]+(\\.[0-9]+)?(ms|s|m|h))+)$", format: duration-up-to-60s }
           example: 30s
         - name: ephemeral
           in: query
-          description: |
-            Also return `typing` and `signal` frames, after the entries and at most once; they end a wait.
-            Between two such requests the server keeps the last 64, for 10 s.
+          description: >-
+            Also returns `typing` and `signal` frames, which follow the entries in the page. Each such frame is returned at most once, and ends a long
+            poll. Between two requests that set this parameter, the server buffers the last 64 frames for 10 s.
           schema: { type: boolean, default: false }
       responses:
         "200":
-          description: A page.
+          description: One page of results.
           content:
             application/json:
               schema:
@@ -647,9 +686,9 @@ paths:
                 required: [messages, next, end]
                 properties:
                   messages: { type: array, items: { $ref: "#/components/schemas/Frame" } }
-                  next: { $ref: "#/components/schemas/Number64", description: The `after` of the next page. }
-                  end: { type: boolean, description: Nothing more is stored. }
-                  skipped: { $ref: "#/components/schemas/Number64", description: "Entries that were dropped for this device at the mailbox's quota; absent if none. It repeats until an ack or `after` reaches `next`." }
+                  next: { $ref: "#/components/schemas/Number64", description: Pass this value as `after` to get the next page. }
+                  end: { type: boolean, description: True if no more entries are stored. }
+                  skipped: { $ref: "#/components/schemas/Number64", description: "The number of entries that this device missed because the mailbox reached its quota. Absent if the device missed none. The server keeps reporting the number until an ack or the `after` parameter reaches this page's `next`." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "429": { $ref: "#/components/responses/RateLimited" }
@@ -660,56 +699,61 @@ paths:
     get:
       tags: [messages]
       operationId: listen
-      summary: The same stream as the WebSocket's, as server-sent events
+      summary: Receive the WebSocket's frames as server-sent events
       description: |
-        Opens a session of this device, which its next session of either kind displaces.
-        Each server frame is an event: `event` is its name, `id` its seq if it has one, and
-        `data` its JSON on one line. Receiving acks nothing: use POST /v1/messages/ack. When the
-        server ends a stream, the last event is `close`, with `code` and `reason`. A comment is
-        sent every heartbeat. See docs/protocol.md.
+        Opens a session for this device. A device has only one session, so its next WebSocket or event stream displaces this one. See
+        docs/protocol.md.
 
-        If `Accept` names `text/event-stream`, a 429 or 503 is sent as a 200 instead, with only
-        `retry` and a `close` event with code 1013, so that standard clients reconnect.
+        Each server frame is sent as one event. The `event` field is the frame's name, and `data` is the frame's JSON on one line. If the frame has a
+        `seq`, that number is the event's `id`. Receiving an event does not ack it, so call `POST /v1/messages/ack`.
+
+        The server sends a comment line at every heartbeat interval. When the server closes a stream, it sends a final `close` event with a `code` and
+        a `reason`.
+
+        Standard clients do not reconnect after an error status. So if the `Accept` header includes `text/event-stream`, the server returns 200
+        instead of 429 or 503. That response contains only a `retry` field and a `close` event with the code 1013.
       parameters:
         - name: Last-Event-ID
           in: header
-          description: |
-            The `id` of the last event that the client stored. The stream resumes after it or after the
-            last ack, whichever is higher; the header acks nothing. `displaced`, the id of the last event
-            of a displaced stream, gets 204: do not reconnect.
+          description: >-
+            The `id` of the last event that the client stored. The stream resumes after that event or after the last ack, whichever is later. This
+            header does not ack anything. The last event of a displaced stream has the id `displaced`. If you send that id, the server returns 204,
+            which tells the client not to reconnect.
           schema: { type: string, pattern: "^([0-9]+|displaced)?$", format: uint64-or-displaced }
         - name: lastEventId
           in: query
           allowEmptyValue: true
-          description: The same as `Last-Event-ID`, for polyfills of EventSource. If both are given, the later one counts.
+          description: An alternative to the `Last-Event-ID` header, for EventSource polyfills. If the request has both, the server uses the later event id.
           schema: { type: string, pattern: "^([0-9]+|displaced)?$", format: uint64-or-displaced }
-        - { name: padding, in: query, allowEmptyValue: true, description: Ignored. Polyfills send it., schema: { type: string } }
+        - { name: padding, in: query, allowEmptyValue: true, description: Some polyfills send this parameter. The server ignores it., schema: { type: string } }
         - name: heartbeat
           in: query
-          description: The requested interval between comments; `welcome` has the one in force.
+          description: The requested interval between heartbeat comments. The `welcome` frame reports the interval that the server actually uses.
           schema: { $ref: "#/components/schemas/Duration" }
       responses:
         "200":
-          description: Events, until the session ends.
+          description: A stream of events, which continues until the session is closed.
           headers:
             X-Accel-Buffering:
-              description: Asks proxies to pass events on at once.
+              description: Tells proxies not to buffer the events.
               required: true
               schema: { type: string, enum: ["no"] }
           content: { text/event-stream: { schema: { type: string } } }
-        "204": { description: "The stream being resumed was displaced by another session of the device." }
+        "204": { description: "The client tried to resume a stream that another session of the same device has displaced." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "429": { description: "Too many requests, or too many streams from this address.", $ref: "#/components/responses/RateLimited" }
-        "503": { description: "The node is full or shutting down.", $ref: "#/components/responses/Unavailable" }
+        "429": { description: "The rate limit is exceeded, or this address has too many open streams.", $ref: "#/components/responses/RateLimited" }
+        "503": { description: "The node is at capacity, or is shutting down.", $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
 
   /v1/messages/ack:
     post:
       tags: [messages]
       operationId: ack
-      summary: Acknowledge all entries up to a seq
-      description: Cumulative. The sender gets its receipt.
+      summary: Acknowledge entries
+      description: >-
+        Acks are cumulative, so this call acknowledges every entry up to and including `seq`. The senders of the acknowledged messages get delivery
+        receipts.
       requestBody:
         required: true
         content:
@@ -721,8 +765,8 @@ paths:
               properties: { seq: { $ref: "#/components/schemas/Seq" } }
             example: { seq: "5" }
       responses:
-        "204": { description: Acked. }
-        "400": { description: "`seq` is missing, not a number, or beyond the last entry; nothing changed.", $ref: "#/components/responses/InvalidArgument" }
+        "204": { description: The entries are acknowledged. }
+        "400": { description: "`seq` is missing, is not a number, or is greater than the `seq` of the last entry. The request had no effect.", $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
@@ -733,8 +777,10 @@ paths:
     post:
       tags: [messages]
       operationId: markRead
-      summary: Mark a conversation as read up to an order
-      description: Takes the fields of the `read` frame. The sender and your other devices get a receipt. What you have read also counts as delivered.
+      summary: Mark a conversation as read
+      description: >-
+        The body has the same fields as the WebSocket `read` frame. The sender and your other devices get a read receipt. Marking a message as read
+        also marks it as delivered.
       requestBody:
         required: true
         content:
@@ -746,7 +792,7 @@ paths:
               properties:
                 conversation: { $ref: "#/components/schemas/Conversation" }
                 order:
-                  description: 0 reads nothing.
+                  description: The `order` of the last message to mark as read. The value 0 marks no messages.
                   oneOf:
                     - { type: string, pattern: "^[1-9][0-9]{0,19}$", format: uint64 }
                     - { type: integer, minimum: 1, maximum: 18446744073709551615 }
@@ -754,10 +800,10 @@ paths:
                     - { type: integer, minimum: 0, maximum: 0 }
             example: { conversation: { user: alice }, order: "1" }
       responses:
-        "204": { description: "The read is on disk." }
-        "400": { description: "Also if `order` is beyond the conversation's last.", $ref: "#/components/responses/InvalidArgument" }
+        "204": { description: "The read position is stored on disk." }
+        "400": { description: "The request is invalid, or `order` is greater than the last `order` of the conversation.", $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "You are not a member of that group.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "You are not a member of the group.", $ref: "#/components/responses/PermissionDenied" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -767,8 +813,10 @@ paths:
     post:
       tags: [messages]
       operationId: typing
-      summary: Show that you are typing
-      description: Takes the fields of the `typing` frame, at its rate. It is never stored, and a non-member's is dropped.
+      summary: Send a typing indicator
+      description: >-
+        The body has the same fields as the WebSocket `typing` frame, and the same rate limit applies. The server never stores a typing indicator. It
+        drops an indicator for a group if the sender is not a member.
       requestBody:
         required: true
         content:
@@ -781,14 +829,14 @@ paths:
                 conversation: { $ref: "#/components/schemas/Conversation" }
                 "on": { type: boolean }
                 id: { $ref: "#/components/schemas/MessageId" }
-                draft: { type: string, description: "The whole text so far of the message `id`, at most 32 KiB." }
-                knownDevice: { $ref: "#/components/schemas/DeviceId", description: "A device that the recipient has or had. A later owner of the name gets nothing." }
+                draft: { type: string, description: "The full text so far of the message that `id` identifies. At most 32 KiB." }
+                knownDevice: { $ref: "#/components/schemas/DeviceId", description: "The id of a current or former device of the recipient. If the user id now belongs to a newer account, the server drops the typing indicator." }
             example: { conversation: { user: bob }, "on": true }
       responses:
-        "204": { description: "Taken, whether or not anyone gets it." }
+        "204": { description: "The request is accepted. This does not mean that any device received it." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "The setting `users-cannot` forbids it.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "The `users-cannot` setting forbids this action.", $ref: "#/components/responses/PermissionDenied" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -799,7 +847,9 @@ paths:
       tags: [messages]
       operationId: signal
       summary: Send a signal to a user's connected devices
-      description: Takes the fields of the `signalTo` frame, at its rate, with at most 8 KiB of `bytes`. It is never stored.
+      description: >-
+        The body has the same fields as the WebSocket `signalTo` frame, and the same rate limit applies. `bytes` can be at most 8 KiB. The server
+        never stores a signal.
       requestBody:
         required: true
         content:
@@ -811,13 +861,13 @@ paths:
               properties:
                 to: { $ref: "#/components/schemas/Conversation" }
                 bytes: { $ref: "#/components/schemas/Bytes" }
-                wake: { type: boolean, description: "An incoming call: devices that would miss it get a push notification." }
+                wake: { type: boolean, description: "Marks the signal as an incoming call. Devices that would otherwise miss the signal get a push notification." }
             example: { to: { user: bob }, bytes: aGk= }
       responses:
-        "204": { description: "Taken, whether or not anyone gets it." }
+        "204": { description: "The request is accepted. This does not mean that any device received it." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "`to` is a group; or `users-cannot` forbids it.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "`to` is a group, or the `users-cannot` setting forbids the signal.", $ref: "#/components/responses/PermissionDenied" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -828,11 +878,13 @@ paths:
       tags: [conversations]
       operationId: listConversations
       summary: List your direct chats and groups
-      description: Newest first. A page counts as up to 4 requests for every 256 conversations that you have, and with `details` as one more for every 4 items.
+      description: >-
+        The most recently active conversation is listed first. For rate limiting, each page counts as up to 4 requests for every 256 conversations
+        that you have. With `details`, the page counts as one extra request for every 4 items.
       parameters:
         - name: after
           in: query
-          description: The `next` of the previous page.
+          description: The `next` value from the previous page.
           allowEmptyValue: true
           schema: { type: string }
         - name: limit
@@ -862,12 +914,14 @@ paths:
       operationId: readHistory
       summary: Read a page of a conversation's history
       description: |
-        Give one of `before`, `after` and `around`, or none for the newest page. Without the setting `history`, a direct chat gets
-        409. A page also ends after 256 KiB. It may be short or empty and still have a cursor.
+        Pass one of `before`, `after` and `around`, or omit all three to get the newest page. For a direct chat, the call returns 409 unless the
+        `history` setting is enabled.
+
+        A page ends when it reaches `limit` messages or 256 KiB. A page can be short or empty and still have a cursor to more messages.
       parameters:
-        - { name: limit, in: query, description: Edits and reactions do not count., schema: { type: integer, minimum: 1, maximum: 256, default: 50 } }
-        - { name: before, in: query, description: A cursor., schema: { type: string } }
-        - { name: after, in: query, description: A cursor., schema: { type: string } }
+        - { name: limit, in: query, description: The maximum number of messages in the page. Edits and reactions do not count towards this limit., schema: { type: integer, minimum: 1, maximum: 256, default: 50 } }
+        - { name: before, in: query, description: The `before` cursor from another page. Returns older messages., schema: { type: string } }
+        - { name: after, in: query, description: The `after` cursor from another page. Returns newer messages., schema: { type: string } }
         - { name: around, in: query, schema: { $ref: "#/components/schemas/MessageId" } }
       responses:
         "200": { $ref: "#/components/responses/HistoryPage" }
@@ -884,12 +938,14 @@ paths:
       operationId: clearHistory
       summary: Clear your own history of a conversation
       description: |
-        It refuses any other query parameter. An unknown `id` gets 204 too. A member can delete 1,024 single messages of a group;
-        more get 409 until it clears the conversation.
+        The call refuses every query parameter except `id`. It returns 204 even if no message has that `id`.
+
+        In each group, a member can clear at most 1,024 individual messages. Further attempts return 409 until the member clears the whole
+        conversation.
       parameters:
-        - { name: id, in: query, description: Deletes only this message. It needs history., schema: { $ref: "#/components/schemas/MessageId" } }
+        - { name: id, in: query, description: Clears only the message with this id. Requires the `history` setting., schema: { $ref: "#/components/schemas/MessageId" } }
       responses:
-        "204": { description: Cleared. }
+        "204": { description: The history or the message is cleared. }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/PermissionDenied" }
@@ -913,14 +969,20 @@ paths:
       operationId: removeMessage
       summary: Remove a message for everyone
       description: |
-        For its author, or an admin of the group. It works with or without history, and may be repeated. It gets `mailbox_full`
-        while too many of the author's removals wait for a recipient, or for its own devices. A group searches its log for the
-        message, and every 16,384 entries after the first 16,384 count as 32 requests. Searching the history's reactions counts as
-        4 for every further 2,048 messages. A channel answers 503 while it has to tell former subscribers of 256 removals.
+        The caller must be the message's author or an admin of the group. The call works whether or not history is enabled, and is safe to retry.
+
+        The call fails with `mailbox_full` if too many of the author's removals are still queued for a recipient, or for the author's own devices. In
+        a channel, the call returns 503 while 256 earlier removals are waiting to be sent to former subscribers.
+
+        In a group, the server scans the group's log for the message, and a long scan counts towards the rate limit. The first 16,384 entries are
+        free, and each further 16,384 entries count as 32 requests. When the server scans the history for a reaction, each further 2,048 messages
+        count as 4 requests.
       parameters:
         - name: editBy
           in: query
-          description: Only in a group. Removes this member's encrypted edit that has the id and names no target, and no other message.
+          description: >-
+            For groups only. Removes only this member's encrypted edit with the given message id, and no other message. Use it for an edit that does
+            not specify which message it edits.
           schema: { $ref: "#/components/schemas/UserId" }
         - $ref: "#/components/parameters/RemoveMedia"
       responses:
@@ -946,11 +1008,15 @@ paths:
     get:
       tags: [conversations]
       operationId: listFormerMembers
-      summary: List who was a member at a message, and has left since
-      description: For those who may remove the message, also after its removal. The SDKs send these users an encrypted deletion directly. A channel lists nobody.
+      summary: List the members who have left a group since a message was sent
+      description: >-
+        Anyone who may remove the message can make this call, even after the message is removed. The SDKs use the list to send an encrypted deletion
+        directly to each former member. For a channel, the list is always empty.
       responses:
         "200":
-          description: The users, including any who have returned, but no deleted accounts.
+          description: >-
+            The users who were members when the message was sent, and have left since. The list includes users who have rejoined, but omits deleted
+            accounts.
           content:
             application/json:
               schema:
@@ -978,8 +1044,10 @@ paths:
     post:
       tags: [conversations]
       operationId: dismiss
-      summary: Take messages that are gone out of the unread count
-      description: For unread messages that were deleted or have disappeared. It sends no receipt, and ignores orders that are not unread.
+      summary: Exclude deleted messages from the unread count
+      description: >-
+        Use this call for unread messages that were deleted or have disappeared. The call sends no receipt. It ignores any `order` that does not
+        belong to an unread message.
       requestBody:
         required: true
         content:
@@ -992,7 +1060,7 @@ paths:
                 orders: { type: array, minItems: 1, maxItems: 256, items: { $ref: "#/components/schemas/Seq" } }
             example: { orders: ["1"] }
       responses:
-        "204": { description: The messages do not count. }
+        "204": { description: The messages no longer count as unread. }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
@@ -1011,11 +1079,13 @@ paths:
     get:
       tags: [conversations]
       operationId: listTimers
-      summary: List the changes of the disappearing timer
-      description: For a device or member that came after the message that set it. A direct chat lists only those set in plaintext.
+      summary: List the changes to a conversation's disappearing-message timer
+      description: >-
+        Use this call when a device or member joined after the message that set the timer. For a direct chat, the list includes only timers that were
+        set in plaintext.
       responses:
         "200":
-          description: The timers that the server knows.
+          description: The timer changes that the server knows about.
           content:
             application/json:
               schema:
@@ -1023,7 +1093,7 @@ paths:
                 required: [timers]
                 properties:
                   timers: { $ref: "#/components/schemas/Timers" }
-                  encryptedAt: { $ref: "#/components/schemas/Number64", description: "The time of a direct chat's first encrypted message after them. They say nothing about later times." }
+                  encryptedAt: { $ref: "#/components/schemas/Number64", description: "In a direct chat, the time of the first encrypted message after the listed changes. The server does not know which timer applies after that time." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/PermissionDenied" }
@@ -1044,7 +1114,7 @@ paths:
       tags: [conversations]
       operationId: mute
       summary: Mute a conversation
-      description: It causes no push notifications on any of your devices, and does not count in the badge.
+      description: A muted conversation causes no push notifications on any of your devices, and is excluded from the badge count.
       requestBody:
         required: false
         content:
@@ -1053,14 +1123,14 @@ paths:
               type: object
               additionalProperties: false
               properties:
-                until: { type: string, description: "A time in the future, in RFC 3339. Without it the mute has no end." }
+                until: { type: string, description: "When the mute expires, as a future time in RFC 3339 format. If omitted, the mute never expires." }
             example: { until: "2999-01-01T00:00:00Z" }
       responses:
         "204": { description: "The conversation is muted." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You are not a member of the group.", $ref: "#/components/responses/PermissionDenied" }
-        "409": { description: "The limit of 4096 mutes is reached.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "You have reached the limit of 4,096 muted conversations.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -1068,7 +1138,7 @@ paths:
     delete:
       tags: [conversations]
       operationId: unmute
-      summary: End a mute
+      summary: Unmute a conversation
       responses:
         "204": { description: "The conversation is not muted." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
@@ -1081,17 +1151,17 @@ paths:
     get:
       tags: [push]
       operationId: getVapidKey
-      summary: Get the key for Web Push subscriptions
+      summary: Get the public key for Web Push subscriptions
       responses:
         "200":
-          description: The cluster's VAPID key. It never changes.
+          description: The cluster's VAPID public key. The key never changes.
           content:
             application/json:
               schema:
                 type: object
                 required: [publicKey]
                 properties:
-                  publicKey: { type: string, pattern: "^[A-Za-z0-9_-]{87}$", description: The `applicationServerKey`. }
+                  publicKey: { type: string, pattern: "^[A-Za-z0-9_-]{87}$", description: Pass this value as `applicationServerKey` when the browser subscribes. }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -1102,7 +1172,10 @@ paths:
       tags: [push]
       operationId: setPushTarget
       summary: Set this device's push target
-      description: It replaces the device's former target. Your other devices lose the same token, and so do other accounts unless it is `shared`.
+      description: >-
+        A push target is the Web Push subscription, APNs token or FCM token to which the server sends a device's notifications. The new target
+        replaces this device's previous target. If another of your devices has the same token, the server removes the token from that device. The
+        server also removes the token from other accounts, unless `shared` is set.
       requestBody:
         required: true
         content:
@@ -1110,14 +1183,14 @@ paths:
             schema:
               type: object
               additionalProperties: false
-              description: Exactly one of `webPush`, `apns` and `fcm`, and the options.
+              description: Set exactly one of `webPush`, `apns` and `fcm`. The other fields are optional.
               anyOf:
                 - required: [webPush]
                 - required: [apns]
                 - required: [fcm]
               properties:
-                shared: { type: boolean, description: Other accounts keep this token. }
-                badges: { type: boolean, description: "The app also takes notifications of type `badge`, and shows no message for them." }
+                shared: { type: boolean, description: Allows other accounts to keep using this token. }
+                badges: { type: boolean, description: "Set this if the app handles notifications of the type `badge`, and displays no message for them." }
                 webPush:
                   type: object
                   description: A browser's `PushSubscription` as JSON, or a UnifiedPush endpoint with its keys.
@@ -1127,22 +1200,22 @@ paths:
                     endpoint:
                       type: string
                       format: max-2048-bytes
-                      description: An https URL with a public host, or an http or https URL in `push-allow-networks`.
-                    expirationTime: { type: integer, minimum: 0, description: Ignored. It may be null. }
+                      description: An https URL with a public host. If the host is in `push-allow-networks`, the URL may use either http or https.
+                    expirationTime: { type: integer, minimum: 0, description: The server ignores this field. It may be null. }
                     keys:
                       type: object
                       additionalProperties: false
                       required: [p256dh, auth]
                       properties:
                         p256dh: { type: string, description: An uncompressed P-256 public key in base64url or base64. }
-                        auth: { type: string, description: 16 bytes in base64url or base64. }
+                        auth: { type: string, description: "The 16-byte authentication secret, in base64url or base64." }
                 apns:
                   type: object
                   additionalProperties: false
                   required: [token]
                   properties:
                     token: { type: string, pattern: "^([0-9A-Fa-f]{2}){1,100}$" }
-                    sandbox: { type: boolean, description: For a development build of the app. }
+                    sandbox: { type: boolean, description: Set this for a development build of the app. }
                 fcm:
                   type: object
                   additionalProperties: false
@@ -1150,10 +1223,10 @@ paths:
                   properties:
                     token: { type: string, pattern: "^[!-~]+$", maxLength: 4096 }
       responses:
-        "204": { description: The target is set. }
+        "204": { description: The push target is set. }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "409": { description: "The operator has not set up that service.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "The operator has not configured this push service.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -1163,7 +1236,7 @@ paths:
       operationId: deletePushTarget
       summary: Stop push notifications to this device
       responses:
-        "204": { description: The device has no target. }
+        "204": { description: The device no longer has a push target. }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "429": { $ref: "#/components/responses/RateLimited" }
@@ -1175,11 +1248,11 @@ paths:
       tags: [contacts]
       operationId: listContacts
       summary: List your contacts
-      description: In order of id, without deleted accounts.
+      description: The users are sorted by id. Deleted accounts are omitted.
       parameters:
         - name: after
           in: query
-          description: Only users with a higher id.
+          description: Returns only users whose id sorts after this value.
           allowEmptyValue: true
           schema: { type: string, pattern: "^([A-Za-fh-z0-9+_.@ -][A-Za-z0-9+_.@ -]{0,63}|g([A-Za-z0-9+.@ -][A-Za-z0-9+_.@ -]{0,62})?)?$" }
         - name: limit
@@ -1187,7 +1260,7 @@ paths:
           schema: { type: integer, minimum: 1, maximum: 256, default: 100 }
       responses:
         "200":
-          description: A page. It may be short or empty before the end.
+          description: One page of results. A page can be short or empty even if more pages follow.
           content:
             application/json:
               schema:
@@ -1195,7 +1268,7 @@ paths:
                 required: [contacts, next, end]
                 properties:
                   contacts: { type: array, items: { $ref: "#/components/schemas/UserId" } }
-                  next: { type: string, description: The `after` of the next page. }
+                  next: { type: string, description: Pass this value as `after` to get the next page. }
                   end: { type: boolean }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
@@ -1210,12 +1283,12 @@ paths:
       tags: [contacts]
       operationId: addContact
       summary: Add a contact
-      description: The id need not be registered yet, and must not be your own.
+      description: You can add an id that is not registered yet. You cannot add your own id.
       responses:
         "204": { description: "The user is a contact." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "409": { description: "The limit of 4096 contacts is reached.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "The contact list has reached its limit of 4,096 users.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -1235,8 +1308,10 @@ paths:
     post:
       tags: [contacts]
       operationId: lookupUsers
-      summary: Find out which ids are registered
-      description: A user may look up 1000 different ids on one day (UTC). A call that does not fit gets 429, and counts none of its ids.
+      summary: Check which user ids are registered
+      description: >-
+        A user can look up 1,000 distinct ids per day (UTC). A call that would exceed this limit returns 429, and none of its ids count towards the
+        limit.
       requestBody:
         required: false
         content:
@@ -1246,11 +1321,11 @@ paths:
               additionalProperties: false
               properties:
                 users: { type: array, maxItems: 1000, items: { type: string } }
-                anyCase: { type: boolean, description: "For an id without an account, answer with the accounts that differ from it only in case." }
+                anyCase: { type: boolean, description: "If an id has no account, returns the accounts whose ids differ from it only in case." }
             example: { users: ["+4915112345678", bob] }
       responses:
         "200":
-          description: The registered ids, in the order of the request, without repeats.
+          description: The ids that are registered, in the order of the request and without duplicates.
           content:
             application/json:
               schema:
@@ -1258,10 +1333,10 @@ paths:
                 required: [users]
                 properties:
                   users: { type: array, items: { $ref: "#/components/schemas/UserId" } }
-                  invalid: { type: array, items: { type: string }, description: "The entries that cannot be user ids, if any. They are not counted." }
+                  invalid: { type: array, items: { type: string }, description: "The requested values that are not valid user ids, if there are any. They do not count towards the daily limit." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "The setting `users-cannot` forbids it.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "The `users-cannot` setting forbids this action.", $ref: "#/components/responses/PermissionDenied" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -1272,7 +1347,9 @@ paths:
       tags: [contacts]
       operationId: postStatus
       summary: Post a status
-      description: The post is shown to your contacts for 24 hours. `payload` has 1 byte to 64 KiB. `only` and `except` exclude each other. A before-send hook may refuse it with 403 and the reason `refused`.
+      description: >-
+        Your contacts can see the post for 24 hours. `payload` must be between 1 byte and 64 KiB. You cannot set both `only` and `except`. If the
+        before-send hook rejects the post, the call returns 403 with the reason `refused`.
       requestBody:
         required: true
         content:
@@ -1298,11 +1375,11 @@ paths:
                 properties:
                   id: { $ref: "#/components/schemas/StatusId" }
                   expiresAt: { type: string, format: date-time }
-                  payload: { description: "What was stored, if the before-send hook rewrote it.", $ref: "#/components/schemas/Bytes" }
+                  payload: { description: "The stored payload. Present only if the before-send hook changed the payload.", $ref: "#/components/schemas/Bytes" }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "The setting `users-cannot` forbids it.", $ref: "#/components/responses/PermissionDenied" }
-        "409": { description: "The limit of 32 posts is reached.", $ref: "#/components/responses/Conflict" }
+        "403": { description: "The `users-cannot` setting forbids this action.", $ref: "#/components/responses/PermissionDenied" }
+        "409": { description: "You have reached the limit of 32 status posts.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -1310,14 +1387,14 @@ paths:
     get:
       tags: [contacts]
       operationId: listStatuses
-      summary: List your status posts, and those of your contacts that you may see
-      description: |
-        In order of author, and then of time. A page covers up to 1,024 contacts and 512 KiB of payloads. Every 4 contacts count
-        as one request.
+      summary: List your own and your contacts' status posts
+      description: >-
+        The list includes only the posts that you are allowed to see. It is sorted by author, and then by time. One page covers up to 1,024 contacts
+        and 512 KiB of payloads. For rate limiting, every 4 contacts count as one request.
       parameters:
         - name: after
           in: query
-          description: The `next` of the previous page, or the id of a post.
+          description: The `next` value from the previous page, or the id of a post.
           allowEmptyValue: true
           schema: { type: string, pattern: "^(s_[A-Za-z0-9_-]{12,96})?$" }
         - name: limit
@@ -1325,7 +1402,7 @@ paths:
           schema: { type: integer, minimum: 1, maximum: 256, default: 100 }
       responses:
         "200":
-          description: A page. It may be short or empty before the end.
+          description: One page of results. A page can be short or empty even if more pages follow.
           content:
             application/json:
               schema:
@@ -1333,7 +1410,7 @@ paths:
                 required: [statuses, next, end]
                 properties:
                   statuses: { type: array, items: { $ref: "#/components/schemas/StatusPost" } }
-                  next: { type: string, description: The `after` of the next page. }
+                  next: { type: string, description: Pass this value as `after` to get the next page. }
                   end: { type: boolean }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
@@ -1352,8 +1429,8 @@ paths:
         "204": { description: "The post and its views are deleted." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "The post is another user's.", $ref: "#/components/responses/PermissionDenied" }
-        "404": { description: "There is no such post, or none that you may see.", $ref: "#/components/responses/NotFound" }
+        "403": { description: "The post belongs to another user.", $ref: "#/components/responses/PermissionDenied" }
+        "404": { description: "The post does not exist, or you are not allowed to see it.", $ref: "#/components/responses/NotFound" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -1366,10 +1443,10 @@ paths:
       operationId: viewStatus
       summary: Tell the author that you have viewed a status post
       responses:
-        "204": { description: "The view is recorded, unless your `privacy.readReceipts` is `NOBODY`, or the post is your own or has 1024 viewers." }
+        "204": { description: "The view is recorded. However, the server records nothing if your `privacy.readReceipts` is `NOBODY`, if the post is your own, or if the post already has 1,024 viewers." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "404": { description: "There is no such post, or none that you may see.", $ref: "#/components/responses/NotFound" }
+        "404": { description: "The post does not exist, or you are not allowed to see it.", $ref: "#/components/responses/NotFound" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -1377,11 +1454,11 @@ paths:
       tags: [contacts]
       operationId: listStatusViews
       summary: List who has viewed one of your status posts
-      description: In order of id, without deleted accounts.
+      description: The users are sorted by id. Deleted accounts are omitted.
       parameters:
         - name: after
           in: query
-          description: Only users with a higher id.
+          description: Returns only users whose id sorts after this value.
           allowEmptyValue: true
           schema: { type: string, pattern: "^([A-Za-fh-z0-9+_.@ -][A-Za-z0-9+_.@ -]{0,63}|g([A-Za-z0-9+.@ -][A-Za-z0-9+_.@ -]{0,62})?)?$" }
         - name: limit
@@ -1389,7 +1466,7 @@ paths:
           schema: { type: integer, minimum: 1, maximum: 256, default: 100 }
       responses:
         "200":
-          description: A page. It may be short or empty before the end.
+          description: One page of results. A page can be short or empty even if more pages follow.
           content:
             application/json:
               schema:
@@ -1397,12 +1474,12 @@ paths:
                 required: [users, next, end]
                 properties:
                   users: { type: array, items: { $ref: "#/components/schemas/UserId" } }
-                  next: { type: string, description: The `after` of the next page. }
+                  next: { type: string, description: Pass this value as `after` to get the next page. }
                   end: { type: boolean }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "The post is another user's.", $ref: "#/components/responses/PermissionDenied" }
-        "404": { description: "There is no such post, or none that you may see.", $ref: "#/components/responses/NotFound" }
+        "403": { description: "The post belongs to another user.", $ref: "#/components/responses/PermissionDenied" }
+        "404": { description: "The post does not exist, or you are not allowed to see it.", $ref: "#/components/responses/NotFound" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -1411,9 +1488,10 @@ paths:
     put:
       tags: [keys]
       operationId: putPrekeys
-      summary: Publish this device's identity, and add prekeys
-      description: The first upload needs `suite` and `identity`, which cannot be replaced. Keys that were handed out are skipped, so the call is safe to repeat.
-        `identity` and `certificate` have at most 2 KiB each.
+      summary: Publish this device's identity key and add prekeys
+      description: >-
+        The first upload must include `suite` and `identity`, which cannot be changed later. The server skips keys that it has already handed out, so
+        the call is safe to retry. `identity` and `certificate` can each be at most 2 KiB.
       requestBody:
         required: false
         content:
@@ -1434,8 +1512,8 @@ paths:
           content: { application/json: { schema: { $ref: "#/components/schemas/PrekeyCounts" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "The setting `users-cannot` forbids it.", $ref: "#/components/responses/PermissionDenied" }
-        "409": { description: "Reason `identity_changed` or `too_many_prekeys`.", $ref: "#/components/responses/Conflict" }
+        "403": { description: "The `users-cannot` setting forbids this action.", $ref: "#/components/responses/PermissionDenied" }
+        "409": { description: "The reason is `identity_changed` or `too_many_prekeys`.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -1446,7 +1524,7 @@ paths:
       summary: Count this device's one-time keys
       responses:
         "200":
-          description: The counts.
+          description: The number of one-time keys of each kind.
           content: { application/json: { schema: { $ref: "#/components/schemas/PrekeyCounts" } } }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "429": { $ref: "#/components/responses/RateLimited" }
@@ -1457,8 +1535,10 @@ paths:
     post:
       tags: [keys]
       operationId: claimPrekeys
-      summary: Take prekeys of the devices of several users
-      description: "`users` and `devices` together name at most 100 users. Unknown users and devices are left out. A call that fails may still use up keys."
+      summary: Claim prekeys for the devices of several users
+      description: >-
+        `users` and `devices` together can refer to at most 100 users. Unknown users and devices are omitted from the response. A call that fails may
+        still consume keys.
       requestBody:
         required: false
         content:
@@ -1481,11 +1561,11 @@ paths:
             example: { users: [bob], devices: [{ user: alice, device: 2 }] }
       responses:
         "200":
-          description: The devices that have keys, each with one prekey of each kind.
+          description: The devices that have published keys. Each device comes with one prekey of each kind.
           content: { application/json: { schema: { $ref: "#/components/schemas/DeviceKeyList" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "The setting `users-cannot` forbids it.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "The `users-cannot` setting forbids this action.", $ref: "#/components/responses/PermissionDenied" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -1495,8 +1575,10 @@ paths:
     post:
       tags: [keys]
       operationId: lookupIdentities
-      summary: List the devices and identities of several users
-      description: Strangers count towards the daily limit of lookups (`too_many_lookups`). See docs/reference/prekeys.md.
+      summary: List the devices and identity keys of several users
+      description: >-
+        Each user who is a stranger to you counts towards your daily lookup limit. Over the limit, the call fails with the reason `too_many_lookups`.
+        See docs/reference/prekeys.md.
       requestBody:
         required: false
         content:
@@ -1509,11 +1591,11 @@ paths:
             example: { users: [alice, bob] }
       responses:
         "200":
-          description: Their linked devices. One without keys has only `user` and `device`.
+          description: The linked devices of the users. A device that has not published keys has only the fields `user` and `device`.
           content: { application/json: { schema: { $ref: "#/components/schemas/DeviceKeyList" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "The setting `users-cannot` forbids it.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "The `users-cannot` setting forbids this action.", $ref: "#/components/responses/PermissionDenied" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -1525,14 +1607,14 @@ paths:
     get:
       tags: [keys]
       operationId: listIdentities
-      summary: List the identities of a user's devices
+      summary: List the identity keys of a user's devices
       responses:
         "200":
-          description: The devices that have keys.
+          description: The devices that have published keys.
           content: { application/json: { schema: { $ref: "#/components/schemas/DeviceKeyList" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "The setting `users-cannot` forbids it.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "The `users-cannot` setting forbids this action.", $ref: "#/components/responses/PermissionDenied" }
         "404": { $ref: "#/components/responses/NotFound" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -1544,8 +1626,8 @@ paths:
     post:
       tags: [keys]
       operationId: claimUserPrekeys
-      summary: Take prekeys of a user's devices
-      description: A call that fails may still use up keys.
+      summary: Claim prekeys for one user's devices
+      description: A call that fails may still consume keys.
       requestBody:
         required: false
         content:
@@ -1554,15 +1636,15 @@ paths:
               type: object
               additionalProperties: false
               properties:
-                devices: { type: array, maxItems: 100, items: { $ref: "#/components/schemas/DeviceId" }, description: "If it is absent or empty, all devices." }
+                devices: { type: array, maxItems: 100, items: { $ref: "#/components/schemas/DeviceId" }, description: "The devices to claim prekeys for. If the list is absent or empty, the call claims prekeys for all of the user's devices." }
             example: { devices: [1] }
       responses:
         "200":
-          description: The devices that have keys, each with one prekey of each kind.
+          description: The devices that have published keys. Each device comes with one prekey of each kind.
           content: { application/json: { schema: { $ref: "#/components/schemas/DeviceKeyList" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "The setting `users-cannot` forbids it.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "The `users-cannot` setting forbids this action.", $ref: "#/components/responses/PermissionDenied" }
         "404": { $ref: "#/components/responses/NotFound" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
@@ -1574,16 +1656,16 @@ paths:
       tags: [groups]
       operationId: createGroup
       summary: Create a group
-      description: |
-        You become the owner. Your own id and repeated ids in `members` are ignored. Users who
-        cannot be added are listed in `notAdded`, and the group is created without them.
+      description: >-
+        You become the group's owner. The server ignores your own id and duplicate ids in `members`. If some users cannot be added, the group is
+        created without them, and the response lists them in `notAdded`.
       parameters:
         - name: Idempotency-Key
           in: header
           required: false
-          description: |
-            Any text but the empty one, optionally in double quotes. A later call of your account with the same key
-            changes nothing and returns the same group as it is then, whatever its body says.
+          description: >-
+            Any non-empty text, optionally in double quotes. If your account repeats the call with the same key, the server ignores the body and
+            returns the existing group in its current state.
           schema: { type: string, minLength: 1, maxLength: 256, format: max-256-bytes }
       requestBody:
         required: false
@@ -1602,7 +1684,7 @@ paths:
                 data: { $ref: "#/components/schemas/Data" }
                 encrypted: { $ref: "#/components/schemas/Encrypted" }
                 members: { type: array, items: { $ref: "#/components/schemas/UserId" } }
-                type: { type: string, enum: [GROUP, CHANNEL], default: GROUP, description: "A channel's `whoMaySend` must be `ADMINS`, which is also its default for `whoMayAdd`." }
+                type: { type: string, enum: [GROUP, CHANNEL], default: GROUP, description: "In a channel, `whoMaySend` must be `ADMINS`, and `whoMayAdd` defaults to `ADMINS`." }
             example: { name: Climbing, members: [bob, carol] }
       responses:
         "201":
@@ -1615,9 +1697,9 @@ paths:
                   - { required: [notAdded] }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "The key names a group that you have left; or `users-cannot` forbids it.", $ref: "#/components/responses/PermissionDenied" }
-        "404": { description: "The key names a group that was deleted.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "Reason `too_many_members`, or `too_many_groups` for yourself.", $ref: "#/components/responses/Conflict" }
+        "403": { description: "The idempotency key belongs to a group that you have left, or the `users-cannot` setting forbids creating groups.", $ref: "#/components/responses/PermissionDenied" }
+        "404": { description: "The idempotency key belongs to a group that was deleted.", $ref: "#/components/responses/NotFound" }
+        "409": { description: "The reason is `too_many_members`, or it is `too_many_groups` because you are in too many groups.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -1626,11 +1708,13 @@ paths:
       tags: [groups]
       operationId: listGroups
       summary: List your groups
-      description: In order of id. While `end` is false, ask again with `after` set to `next`. A page may be short or empty before the end.
+      description: >-
+        The groups are sorted by id. To get the next page, set `after` to the response's `next`, and continue until `end` is true. A page can be short
+        or empty even if more pages follow.
       parameters:
         - name: after
           in: query
-          description: Only groups with a higher id.
+          description: Returns only groups whose id sorts after this value.
           allowEmptyValue: true
           schema: { type: string, pattern: "^(g_[A-Za-z0-9+_.@ -]{1,62})?$" }
         - name: limit
@@ -1638,7 +1722,7 @@ paths:
           schema: { type: integer, minimum: 1, maximum: 256, default: 100 }
       responses:
         "200":
-          description: A page.
+          description: One page of results.
           content:
             application/json:
               schema:
@@ -1646,9 +1730,9 @@ paths:
                 required: [groups, next, end]
                 properties:
                   groups: { type: array, items: { $ref: "#/components/schemas/Group" } }
-                  quarantined: { type: array, items: { $ref: "#/components/schemas/GroupId" }, description: "Groups of this page that are out of service, and therefore not in `groups`. Absent if there are none." }
-                  next: { type: string, description: The `after` of the next page. }
-                  end: { type: boolean, description: This is the last page. }
+                  quarantined: { type: array, items: { $ref: "#/components/schemas/GroupId" }, description: "The groups that are missing from this page because they are quarantined (taken out of service). Absent if there are none." }
+                  next: { type: string, description: Pass this value as `after` to get the next page. }
+                  end: { type: boolean, description: True if this is the last page. }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "429": { $ref: "#/components/responses/RateLimited" }
@@ -1661,7 +1745,7 @@ paths:
     get:
       tags: [groups]
       operationId: getGroup
-      summary: Read a group
+      summary: Get a group
       responses:
         "200":
           description: The group.
@@ -1676,8 +1760,10 @@ paths:
     patch:
       tags: [groups]
       operationId: updateGroup
-      summary: Change a group's settings
-      description: For admins; any member may set `encrypted` alone. What is left out stays; an empty text clears a field.
+      summary: Update a group's settings
+      description: >-
+        Only admins can change settings, except that any member can send a request that sets only `encrypted`. Fields that you omit keep their current
+        values. An empty string clears a field.
       requestBody:
         required: false
         content:
@@ -1697,13 +1783,13 @@ paths:
             example: { name: Bouldering, whoMayAdd: ADMINS }
       responses:
         "200":
-          description: The group after the change.
+          description: The updated group.
           content: { application/json: { schema: { $ref: "#/components/schemas/Group" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You are not an admin.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "A channel's `whoMaySend` must stay `ADMINS`, or `encrypted` cannot take that value.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "The request sets a channel's `whoMaySend` to a value other than `ADMINS`, or makes a change to `encrypted` that is not allowed.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -1712,9 +1798,9 @@ paths:
       tags: [groups]
       operationId: deleteGroup
       summary: Delete a group
-      description: For the owner. Members still get the entries up to the `deleted` event.
+      description: Only the owner can delete a group. Members still receive the group's messages and events, up to and including the `deleted` event.
       responses:
-        "204": { description: "Deleted." }
+        "204": { description: "The group is deleted." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You are not the owner.", $ref: "#/components/responses/PermissionDenied" }
@@ -1729,12 +1815,12 @@ paths:
     get:
       tags: [groups]
       operationId: listMembers
-      summary: List the members of a group; in a channel, for admins only
-      description: In byte order of user id.
+      summary: List the members of a group
+      description: The members are sorted by user id, in byte order. In a channel, only admins can list the members.
       parameters:
         - name: after
           in: query
-          description: Only users with a higher id. A space is read as a plus sign.
+          description: Returns only users whose id sorts after this value. The server reads a space as a plus sign.
           allowEmptyValue: true
           schema: { type: string, pattern: "^([A-Za-fh-z0-9+_.@ -][A-Za-z0-9+_.@ -]{0,63}|g([A-Za-z0-9+.@ -][A-Za-z0-9+_.@ -]{0,62})?)?$" }
         - name: limit
@@ -1742,7 +1828,7 @@ paths:
           schema: { type: integer, minimum: 1, maximum: 1024, default: 1024 }
       responses:
         "200":
-          description: A page.
+          description: One page of results.
           content:
             application/json:
               schema:
@@ -1750,8 +1836,8 @@ paths:
                 required: [members, next, end]
                 properties:
                   members: { type: array, items: { $ref: "#/components/schemas/Member" } }
-                  next: { type: string, description: The `after` of the next page. }
-                  end: { type: boolean, description: This is the last page. }
+                  next: { type: string, description: Pass this value as `after` to get the next page. }
+                  end: { type: boolean, description: True if this is the last page. }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You are not a member.", $ref: "#/components/responses/PermissionDenied" }
@@ -1763,7 +1849,9 @@ paths:
       tags: [groups]
       operationId: addMembers
       summary: Add several members
-      description: Each user is added as by `PUT .../members/{user}`, but a group gets one event for all. After 429 or 503 some may be members; repeat the call.
+      description: >-
+        The call adds each user in the same way as `PUT .../members/{user}`, but a group produces only one event for all of the users. After a 429 or
+        503, some of the users may already have been added. Retry the call to add the rest.
       requestBody:
         required: false
         content:
@@ -1776,7 +1864,7 @@ paths:
             example: { users: [bob] }
       responses:
         "200":
-          description: The users are members, except those in `notAdded`.
+          description: The users are now members, except for the users listed in `notAdded`.
           content:
             application/json:
               schema:
@@ -1804,10 +1892,10 @@ paths:
     put:
       tags: [groups]
       operationId: setMember
-      summary: Add a member, or change a role
-      description: |
-        Without `role`, a new member becomes a `MEMBER` and an existing one is unchanged.
-        `OWNER` hands the group over to a member, and makes you an admin.
+      summary: Add a member, or change a member's role
+      description: >-
+        If you omit `role`, a new member gets the role `MEMBER`, and an existing member's role does not change. Setting `role` to `OWNER` transfers
+        ownership to an existing member, and makes you an admin.
       requestBody:
         required: false
         content:
@@ -1819,12 +1907,12 @@ paths:
                 role: { $ref: "#/components/schemas/Role" }
             example: { role: ADMIN }
       responses:
-        "204": { description: "The user is a member with that role." }
+        "204": { description: "The user is a member with the requested role." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "Your role does not allow it, or the user has blocked you. Reason `banned`: only an admin can add a banned user.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "Your role does not allow the change, or the user has blocked you. With the reason `banned`, the user is banned from the group, and only an admin can add them.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group or user.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "Reason `too_many_members` or `too_many_groups`. Without a reason: the group would have no owner, the new owner is not a member, or a channel has 256 admins.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "The reason is `too_many_members` or `too_many_groups`. An error without a reason has one of three causes: the group would have no owner, the new owner is not a member, or the channel already has 256 admins.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -1832,17 +1920,17 @@ paths:
     delete:
       tags: [groups]
       operationId: removeMember
-      summary: Remove a member, or leave
-      description: Admins remove members, and the owner also admins. Anyone may leave, by naming themselves. You cannot ban yourself.
+      summary: Remove a member, or leave a group
+      description: Admins can remove ordinary members. The owner can also remove admins. To leave the group, pass your own user id. You cannot ban yourself.
       parameters:
-        - { name: ban, in: query, description: "Also bans the user, who need not be a member. With 4,096 bans, the call gets 409.", schema: { type: boolean, default: false } }
+        - { name: ban, in: query, description: "Also bans the user from the group. The user does not have to be a member. If the group already has 4,096 bans, the call returns 409.", schema: { type: boolean, default: false } }
       responses:
         "204": { description: "The user is not a member." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "You are not a member, or your role does not allow it.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "You are not a member, or your role does not allow the removal.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "You own a channel that has subscribers and no admin, or the group has 4,096 bans.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "You tried to leave a channel that you own, and the channel has subscribers but no admin. This status is also returned if the group already has 4,096 bans.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -1853,10 +1941,10 @@ paths:
     get:
       tags: [groups]
       operationId: listGroupInvites
-      summary: List invitations
+      summary: List a group's invitations
       responses:
         "200":
-          description: The unexpired invitations that you may revoke, by expiry.
+          description: The unexpired invitations that you are allowed to revoke, sorted by expiry time.
           content: { application/json: { schema: { $ref: "#/components/schemas/GroupInvites" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
@@ -1869,9 +1957,9 @@ paths:
       tags: [groups]
       operationId: createGroupInvite
       summary: Create an invitation
-      description: |
-        For those who may add members. Anyone who has the group's id and the code can join, until the
-        code expires or is revoked, or you can no longer add members. The server stores only its hash.
+      description: >-
+        The caller must be allowed to add members. Anyone who has the group's id and the invitation code can join the group. The code stops working
+        when it expires, when it is revoked, or when you are no longer allowed to add members. The server stores only a hash of the code.
       requestBody:
         required: false
         content:
@@ -1882,7 +1970,7 @@ paths:
               properties:
                 ttl:
                   type: string
-                  description: How long the code is valid; above 0 and at most 90 days (`2160h`).
+                  description: How long the code is valid. Must be greater than 0 and at most 90 days (`2160h`).
                   pattern: "^([0-9]+(\\.[0-9]+)?(ms|s|m|h))+$"
                   not: { pattern: "^[0.smh]+$" }
                   format: duration-up-to-2160h
@@ -1902,9 +1990,9 @@ paths:
                   expiresAt: { type: string, format: date-time }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "You may not add members.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "You are not allowed to add members.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "The group has 64 valid invitations, all made by higher roles.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "The group already has 64 valid invitations, and all of them were created by members with a higher role than yours.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -1922,10 +2010,10 @@ paths:
       operationId: revokeGroupInvite
       summary: Revoke an invitation by its code or its id
       responses:
-        "204": { description: "The code is not valid." }
+        "204": { description: "The invitation code is no longer valid." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "You are neither its author nor an admin.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "You did not create the invitation, and you are not an admin.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -1937,10 +2025,10 @@ paths:
     get:
       tags: [groups]
       operationId: listGroupBans
-      summary: List the banned users
+      summary: List the users who are banned from a group
       responses:
         "200":
-          description: All bans, by user id.
+          description: All banned users, sorted by id.
           content: { application/json: { schema: { $ref: "#/components/schemas/GroupBans" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
@@ -1957,7 +2045,7 @@ paths:
     delete:
       tags: [groups]
       operationId: liftGroupBan
-      summary: Lift a ban
+      summary: Unban a user from a group
       responses:
         "204": { description: "The user is not banned." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
@@ -1974,7 +2062,7 @@ paths:
     post:
       tags: [groups]
       operationId: previewGroup
-      summary: See where an invitation leads, without joining
+      summary: Preview the group of an invitation, without joining
       requestBody:
         required: true
         content:
@@ -1984,7 +2072,7 @@ paths:
               additionalProperties: false
               required: [code]
               properties:
-                code: { type: string, minLength: 1, description: Case and surrounding white space are ignored. }
+                code: { type: string, minLength: 1, description: The invitation code. Case and surrounding white space are ignored. }
             example: { code: k3v7q2xw5nfh6d4jzr2tmy7cba }
       responses:
         "200":
@@ -1992,7 +2080,7 @@ paths:
           content: { application/json: { schema: { $ref: "#/components/schemas/GroupPreview" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "Reason `invite_required` or `banned`, as for `joinGroup`.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "The reason is `invite_required` or `banned`, with the same meanings as in `joinGroup`.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
@@ -2015,15 +2103,15 @@ paths:
               additionalProperties: false
               required: [code]
               properties:
-                code: { type: string, minLength: 1, description: Case and surrounding white space are ignored. }
+                code: { type: string, minLength: 1, description: The invitation code. Case and surrounding white space are ignored. }
             example: { code: k3v7q2xw5nfh6d4jzr2tmy7cba }
       responses:
         "204": { description: "You are a member." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "Reason `invite_required`: the code is unknown, expired or revoked. Reason `banned`: you are banned from the group.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "With the reason `invite_required`, the code is unknown, expired or revoked. With the reason `banned`, you are banned from the group.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "Reason `too_many_members` or `too_many_groups`.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "The reason is `too_many_members` or `too_many_groups`.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -2036,21 +2124,21 @@ paths:
       tags: [groups]
       operationId: groupHistory
       summary: Read a group's messages and events
-      description: |
-        Returns the stored entries since you last joined, your own included, by `order`. They have no
-        `seq`, and reading them acks nothing. While `end` is false, ask again with `after` set to `next`.
+      description: >-
+        Returns the group's stored entries since you last joined, including your own messages. The entries are sorted by `order`, and have no `seq`.
+        Reading them does not ack them. To get the next page, set `after` to the response's `next`, and continue until `end` is true.
       parameters:
         - name: after
           in: query
-          description: Only entries with a higher order. It may not be beyond the group's last.
+          description: Returns only entries whose `order` is greater than this value. The value must not exceed the group's last `order`.
           schema: { type: string, pattern: "^[0-9]+$", format: uint64 }
         - name: limit
           in: query
-          description: The most entries to examine. Expiry and the page size limit may give fewer.
+          description: The maximum number of entries to examine. A page can contain fewer entries, because of expired entries or the limit on page size.
           schema: { type: integer, minimum: 1, maximum: 256, default: 100 }
       responses:
         "200":
-          description: A page.
+          description: One page of results.
           content:
             application/json:
               schema:
@@ -2058,8 +2146,8 @@ paths:
                 required: [messages, next, end]
                 properties:
                   messages: { type: array, items: { $ref: "#/components/schemas/HistoryFrame" } }
-                  next: { $ref: "#/components/schemas/Number64", description: The `after` of the next page. }
-                  end: { type: boolean, description: Nothing more is stored. }
+                  next: { $ref: "#/components/schemas/Number64", description: Pass this value as `after` to get the next page. }
+                  end: { type: boolean, description: True if no more entries are stored. }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You are not a member.", $ref: "#/components/responses/PermissionDenied" }
@@ -2074,7 +2162,7 @@ paths:
     get:
       tags: [groups]
       operationId: groupReceipts
-      summary: List who received and read one of your messages
+      summary: List the members who have received and read one of your messages
       parameters:
         - name: order
           in: query
@@ -2082,7 +2170,9 @@ paths:
           schema: { type: string, pattern: "^0*[1-9][0-9]*$", format: uint64 }
       responses:
         "200":
-          description: Other current members who had joined before the message. Everyone in `read` is in `delivered` too.
+          description: >-
+            The lists include only current members, other than you, who joined before the message was sent. Every user in `read` is also in
+            `delivered`.
           content:
             application/json:
               schema:
@@ -2094,7 +2184,7 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You are not a member.", $ref: "#/components/responses/PermissionDenied" }
-        "404": { description: "There is no such group, it is a channel, or the order is not a stored message of yours.", $ref: "#/components/responses/NotFound" }
+        "404": { description: "The group does not exist, the group is a channel, or `order` does not identify a stored message that you sent.", $ref: "#/components/responses/NotFound" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -2103,22 +2193,25 @@ paths:
     get:
       tags: [conversations]
       operationId: search
-      summary: Search your history
+      summary: Search your message history
       description: |
-        Without the setting `history` it gets 409. 403 and 404 are for a group in `conversation`. A channel or an encrypted chat
-        there gets 400. One call reads about 32,000 messages or 16 MiB, and counts as 8 to 64 requests, plus one for every 16
-        conversations. More than 2,048 direct chats are searched in parts of that many, each newest first.
+        The call returns 409 unless the `history` setting is enabled. It returns 403 or 404 only if `conversation` is a group. If `conversation` is a
+        channel or an encrypted chat, the call returns 400.
+
+        One call scans about 32,000 messages or 16 MiB. For rate limiting, a call counts as 8 to 64 requests, plus one request for every 16
+        conversations. If you have more than 2,048 direct chats, the server searches them in batches of 2,048. The results are then sorted newest
+        first within each batch.
       parameters:
-        - { name: q, in: query, required: true, description: "1 to 16 words, in at most 1,024 bytes. All must occur.", schema: { type: string } }
+        - { name: q, in: query, required: true, description: "The query: 1 to 16 words, at most 1,024 bytes in total. A message matches if it contains all of the words.", schema: { type: string } }
         - name: conversation
           in: query
           description: The id of a user or a group.
           schema: { type: string, pattern: "^(user:)?([A-Za-fh-z0-9+_.@-][A-Za-z0-9+_.@-]{0,63}|g([A-Za-z0-9+.@-][A-Za-z0-9+_.@-]{0,62})?)$|^(group:)?g_[A-Za-z0-9+_.@-]{1,62}$" }
-        - { name: before, in: query, description: A cursor., schema: { type: string } }
+        - { name: before, in: query, description: The `before` cursor from the previous page., schema: { type: string } }
         - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 256, default: 50 } }
       responses:
         "200":
-          description: Newest first, with edits applied. A page with a cursor may be short or empty.
+          description: The matching messages, newest first, with their edits applied. A page can be short or empty and still have a cursor to more results.
           content:
             application/json:
               schema:
@@ -2126,7 +2219,7 @@ paths:
                 required: [messages]
                 properties:
                   messages: { type: array, items: { $ref: "#/components/schemas/HistoryFrame" } }
-                  before: { type: string, description: "The cursor that continues the search, unless it has ended." }
+                  before: { type: string, description: "The cursor with which to continue the search. Absent if the search is complete." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/PermissionDenied" }
@@ -2140,10 +2233,11 @@ paths:
     get:
       tags: [accounts]
       operationId: exportAccount
-      summary: Download all that the server holds about you
-      description: |
-        On each node a user may begin 10 exports, then one a minute, and run 2 at once. A node runs 16 for users and 16 for
-        backends. An export fails while the storage of one of its files is down.
+      summary: Export all data that the server stores about you
+      description: >-
+        On each node, a user can start a burst of 10 exports, and after that one export per minute. A user can run 2 exports concurrently on a node.
+        Each node runs at most 16 concurrent exports for users, and another 16 for backends. An export fails if the storage for one of its files is
+        unavailable.
       responses:
         "200": { $ref: "#/components/responses/Export" }
         "400": { $ref: "#/components/responses/InvalidArgument" }
@@ -2158,12 +2252,15 @@ paths:
       operationId: uploadMedia
       summary: Upload a file
       description: |
-        The body is the file, with its own content type, or a form. It must not be empty or compressed.
-        The same bytes can have 65,536 ids at a time; one more upload gets 409.
-        By default a document may have 100 MiB, and any other type 16 MiB.
-        Without `name`, a form's `filename` is used, in which `%22` is read as a quote if there is no other escape.
+        The body is either the file itself, with the file's content type, or a multipart form. The body must not be empty or compressed. By default, a
+        document can be at most 100 MiB, and a file of any other type at most 16 MiB.
+
+        Uploads with identical content can have at most 65,536 media ids at a time. A further upload of that content returns 409.
+
+        If you omit `name`, the server uses the form's `filename`. In `filename`, the server decodes `%22` as a double quote, unless the name also
+        contains other escape sequences.
       parameters:
-        - { name: type, in: query, description: It chooses the size limit., schema: { $ref: "#/components/schemas/MediaType" } }
+        - { name: type, in: query, description: "The media type, which determines the size limit.", schema: { $ref: "#/components/schemas/MediaType" } }
         - { name: name, in: query, allowEmptyValue: true, schema: { $ref: "#/components/schemas/FileName" } }
       requestBody:
         required: true
@@ -2180,15 +2277,15 @@ paths:
                 file: { type: string, contentMediaType: application/octet-stream }
       responses:
         "201":
-          description: The file is synced on a majority of its nodes.
+          description: The file is synced to disk on a majority of the nodes that store it.
           headers:
             Location: { $ref: "#/components/headers/Location" }
           content: { application/json: { schema: { $ref: "#/components/schemas/Media" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
-        "429": { description: "Too many requests or uploads, or the daily quota is used up (`media_quota`).", $ref: "#/components/responses/RateLimited" }
-        "503": { description: "Retry later. With reason `disk_full`, the disk is down to its reserve.", $ref: "#/components/responses/Unavailable" }
+        "429": { description: "There are too many requests or uploads, or the daily upload quota is used up (reason `media_quota`).", $ref: "#/components/responses/RateLimited" }
+        "503": { description: "Retry later. The reason `disk_full` means that only the reserved disk space is left.", $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
     get:
       tags: [media]
@@ -2197,11 +2294,11 @@ paths:
       parameters:
         - { name: sha256, in: query, schema: { $ref: "#/components/schemas/Sha256" } }
         - { name: name, in: query, allowEmptyValue: true, schema: { $ref: "#/components/schemas/FileName" } }
-        - { name: after, in: query, allowEmptyValue: true, description: "`next` of the previous page.", schema: { type: string, pattern: "^(m_[a-z2-7]{48})?$" } }
+        - { name: after, in: query, allowEmptyValue: true, description: "The `next` value from the previous page.", schema: { type: string, pattern: "^(m_[a-z2-7]{48})?$" } }
         - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 100, default: 100 } }
       responses:
         "200":
-          description: A page, in the order of ids.
+          description: One page of uploads, sorted by id.
           content:
             application/json:
               schema:
@@ -2226,13 +2323,13 @@ paths:
       summary: Download a file
       security: [{ token: [] }, { link: [] }]
       parameters:
-        - { name: Range, in: header, description: With more than 16 ranges you get the whole file., schema: { type: string, examples: [bytes=0-1023] } }
+        - { name: Range, in: header, description: "If you request more than 16 ranges, the server returns the whole file.", schema: { type: string, examples: [bytes=0-1023] } }
         - { name: If-Range, in: header, schema: { type: string } }
         - { name: If-Match, in: header, schema: { type: string } }
         - { name: If-None-Match, in: header, schema: { type: string } }
       responses:
         "200":
-          description: The file. A type that a browser could run is replaced by `application/octet-stream`.
+          description: The file. If a browser could execute the file's content type, the server sends `application/octet-stream` instead.
           headers:
             ETag: { $ref: "#/components/headers/ETag" }
             Cache-Control: { $ref: "#/components/headers/CacheControl" }
@@ -2242,7 +2339,7 @@ paths:
             Accept-Ranges: { $ref: "#/components/headers/AcceptRanges" }
           content: { "*/*": {} }
         "206":
-          description: One range, or several as `multipart/byteranges`.
+          description: The requested range. Several ranges are returned as `multipart/byteranges`.
           headers:
             ETag: { $ref: "#/components/headers/ETag" }
             Cache-Control: { $ref: "#/components/headers/CacheControl" }
@@ -2253,7 +2350,7 @@ paths:
             Content-Range: { $ref: "#/components/headers/ContentRange" }
           content: { "*/*": {} }
         "304":
-          description: "`If-None-Match` has the file's ETag."
+          description: "`If-None-Match` matches the file's ETag."
           headers:
             ETag: { $ref: "#/components/headers/ETag" }
             Cache-Control: { $ref: "#/components/headers/CacheControl" }
@@ -2261,9 +2358,9 @@ paths:
             Content-Disposition: { $ref: "#/components/headers/ContentDisposition" }
             Content-Security-Policy: { $ref: "#/components/headers/ContentSecurityPolicy" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "The link is wrong or has expired.", $ref: "#/components/responses/PermissionDenied" }
-        "404": { description: "There is no such media.", $ref: "#/components/responses/NotFound" }
-        "412": { description: "`If-Match` does not have the ETag.", $ref: "#/components/responses/Problem" }
+        "403": { description: "The signed link is invalid or has expired.", $ref: "#/components/responses/PermissionDenied" }
+        "404": { description: "There is no such media id.", $ref: "#/components/responses/NotFound" }
+        "412": { description: "`If-Match` does not match the file's ETag.", $ref: "#/components/responses/Problem" }
         "416": { $ref: "#/components/responses/RangeNotSatisfiable" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -2271,13 +2368,13 @@ paths:
     delete:
       tags: [media]
       operationId: deleteMedia
-      summary: End a media id
+      summary: Delete a media id
       responses:
-        "204": { description: The id is gone. The file goes with its last id. }
+        "204": { description: The media id is deleted. The server deletes the file itself when no id refers to it any more. }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "You did not upload it.", $ref: "#/components/responses/PermissionDenied" }
-        "404": { description: "There is no such media.", $ref: "#/components/responses/NotFound" }
+        "403": { description: "Another user uploaded the file.", $ref: "#/components/responses/PermissionDenied" }
+        "404": { description: "There is no such media id.", $ref: "#/components/responses/NotFound" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -2288,10 +2385,10 @@ paths:
     post:
       tags: [media]
       operationId: createMediaLink
-      summary: Make a link that needs no token
+      summary: Create a signed download link that needs no token
       responses:
         "201":
-          description: Everyone gets the same link within one clock hour.
+          description: The signed link. Within one clock hour, all callers get the same link for a file.
           content:
             application/json:
               schema:
@@ -2301,7 +2398,7 @@ paths:
                   url: { type: string }
                   expiresAt: { type: string, format: date-time }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "404": { description: "There is no such media.", $ref: "#/components/responses/NotFound" }
+        "404": { description: "There is no such media id.", $ref: "#/components/responses/NotFound" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -2312,16 +2409,18 @@ paths:
     get:
       tags: [media]
       operationId: getMediaExpiry
-      summary: Learn until when a file can be downloaded
-      description: A picture, a vault or a stored message can keep the id for longer, and the time may then lie in the past.
+      summary: Get the expiry time of a media id
+      description: >-
+        A media id remains valid past this time while a profile or group picture, a vault or a stored message refers to it. The returned time can
+        therefore be in the past.
       responses:
         "200":
-          description: The end of the id's time to live.
+          description: The time at which the media id's time to live ends.
           content:
             application/json:
               schema: { type: object, required: [expiresAt], properties: { expiresAt: { type: string, format: date-time } } }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "404": { description: "There is no such media.", $ref: "#/components/responses/NotFound" }
+        "404": { description: "There is no such media id.", $ref: "#/components/responses/NotFound" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -2332,16 +2431,16 @@ paths:
     post:
       tags: [media]
       operationId: renewMedia
-      summary: Restart a media id's time to live
-      description: Anyone with the id may renew it. A send renews its own files.
+      summary: Reset the time to live of a media id
+      description: Anyone who knows a media id can renew it. Sending a message automatically renews the ids of the message's files.
       responses:
         "200":
-          description: The new expiry.
+          description: The new expiry time.
           content:
             application/json:
               schema: { type: object, required: [expiresAt], properties: { expiresAt: { type: string, format: date-time } } }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "404": { description: "There is no such media.", $ref: "#/components/responses/NotFound" }
+        "404": { description: "There is no such media id.", $ref: "#/components/responses/NotFound" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -2352,9 +2451,11 @@ paths:
       operationId: putVault
       summary: Create or replace your vault
       description: |
-        The ids in `media` do not expire while they are listed. A repeated id counts once. The call may take 2 ms longer for each
-        id that it adds. It counts as 8 requests, plus one for every 512 ids and one for every 4 new ids, up to the burst. The
-        body may have 2 MiB.
+        A media id does not expire while it is listed in `media`. A duplicate id counts only once. The body can be at most 2 MiB. Each newly added id
+        can make the call take 2 ms longer.
+
+        For rate limiting, the call counts as 8 requests, plus one for every 512 listed ids and one for every 4 newly added ids. The total is capped
+        at the burst size of the rate limit.
       requestBody:
         required: true
         content:
@@ -2364,10 +2465,10 @@ paths:
               additionalProperties: false
               required: [header]
               properties:
-                header: { $ref: "#/components/schemas/Bytes", minLength: 2, description: "Opaque; 1 byte to 64 KiB." }
+                header: { $ref: "#/components/schemas/Bytes", minLength: 2, description: "Opaque data, from 1 byte to 64 KiB." }
                 media: { type: array, maxItems: 16384, items: { $ref: "#/components/schemas/MediaId" } }
                 version:
-                  description: The version that this one replaces. Absent or 0 if you have no vault.
+                  description: The version of the vault that this write replaces. Omit the field or pass 0 if you have no vault yet.
                   oneOf:
                     - { type: string, pattern: "^(0|[1-9][0-9]{0,19})$", format: uint64 }
                     - { type: integer, minimum: 0, maximum: 18446744073709551615 }
@@ -2383,23 +2484,25 @@ paths:
                 properties:
                   version: { $ref: "#/components/schemas/VaultVersion" }
                   missing:
-                    description: The newly listed ids that the server does not keep, usually because they have expired or were deleted. They stay listed.
+                    description: >-
+                      The newly added ids whose files the server does not retain, usually because the ids have expired or were deleted. These ids
+                      remain in the vault's list.
                     type: array
                     items: { $ref: "#/components/schemas/MediaId" }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "409": { description: "Reason `vault_changed`: `version` is not the current one.", $ref: "#/components/responses/Conflict" }
-        "413": { description: "Reason `vault_full`: the files exceed `vault-size` together. Without a reason, the header or the body is too large.", $ref: "#/components/responses/PayloadTooLarge" }
+        "409": { description: "The reason is `vault_changed`: `version` is not the vault's current version.", $ref: "#/components/responses/Conflict" }
+        "413": { description: "With the reason `vault_full`, the total size of the files exceeds `vault-size`. If there is no reason, the `header` field or the body is too large.", $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
     get:
       tags: [vault]
       operationId: getVault
-      summary: Read your vault
+      summary: Get your vault
       responses:
         "200":
-          description: The vault, as it was written.
+          description: The vault, exactly as it was last written.
           content:
             application/json:
               schema:
@@ -2418,9 +2521,9 @@ paths:
       tags: [vault]
       operationId: deleteVault
       summary: Delete your vault
-      description: Its media then has its normal lifetime.
+      description: The media ids that the vault listed then expire normally.
       responses:
-        "204": { description: You have no vault now. }
+        "204": { description: You no longer have a vault. }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "429": { $ref: "#/components/responses/RateLimited" }
@@ -2431,11 +2534,11 @@ paths:
     options:
       tags: [uploads]
       operationId: describeUploads
-      summary: Ask which parts of tus the server has
+      summary: Get the tus features that the server supports
       security: []
       responses:
         "204":
-          description: The version, the extensions, and the largest file of any type.
+          description: The headers report the tus version, the supported extensions, and the largest file size that any media type allows.
           headers:
             Tus-Version: { $ref: "#/components/headers/TusVersion" }
             Tus-Extension: { required: true, schema: { type: string, examples: ["creation,creation-with-upload,termination,expiration"] } }
@@ -2445,22 +2548,22 @@ paths:
     post:
       tags: [uploads]
       operationId: createUpload
-      summary: Begin a resumable upload
+      summary: Start a resumable upload
       parameters:
         - { $ref: "#/components/parameters/TusResumable" }
-        - { name: Upload-Length, in: header, required: true, description: The file's size., schema: { type: string, pattern: "^0*[1-9][0-9]{0,17}$" } }
+        - { name: Upload-Length, in: header, required: true, description: The file's size in bytes., schema: { type: string, pattern: "^0*[1-9][0-9]{0,17}$" } }
         - name: Upload-Metadata
           in: header
-          description: |
-            Keys, each with a space and its value in base64, separated by commas. The server reads
-            `type`, `name` (or `filename`) and `filetype`, the content type.
+          description: >-
+            A comma-separated list of pairs. Each pair consists of a key, a space and a base64-encoded value. The server uses the keys `type`, `name`
+            (or `filename`) and `filetype`. `filetype` is the file's content type.
           schema: { type: string, maxLength: 4096, format: max-4096-bytes, examples: ["type aW1hZ2U=,name Y2F0LmpwZw=="] }
       requestBody:
-        description: The first bytes, or all.
+        description: The first part of the file, or the whole file.
         content: { application/offset+octet-stream: {} }
       responses:
         "201":
-          description: The upload exists.
+          description: The upload is created.
           headers:
             Location: { $ref: "#/components/headers/Location" }
             Upload-Offset: { $ref: "#/components/headers/UploadOffset" }
@@ -2472,19 +2575,21 @@ paths:
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "415": { $ref: "#/components/responses/UnsupportedMediaType" }
         "423": { $ref: "#/components/responses/Locked" }
-        "429": { description: "Too many requests or uploads, or the daily quota is used up (`media_quota`).", $ref: "#/components/responses/RateLimited" }
-        "503": { description: "Retry later. With reason `disk_full`, the disk is down to its reserve.", $ref: "#/components/responses/Unavailable" }
+        "429": { description: "There are too many requests or uploads, or the daily upload quota is used up (reason `media_quota`).", $ref: "#/components/responses/RateLimited" }
+        "503": { description: "Retry later. The reason `disk_full` means that only the reserved disk space is left.", $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
 
   /v1/uploads/{upload}:
     parameters:
-      - { name: upload, in: path, required: true, description: From `Location`., schema: { type: string, pattern: "^u_[a-z2-7]{24}_[0-9a-f-]{36}$" } }
+      - { name: upload, in: path, required: true, description: "The upload's id, from the `Location` header that was returned when the upload was created.", schema: { type: string, pattern: "^u_[a-z2-7]{24}_[0-9a-f-]{36}$" } }
       - { $ref: "#/components/parameters/TusResumable" }
     head:
       tags: [uploads]
       operationId: getUpload
-      summary: Ask where to resume
-      description: It displaces an open PATCH. If all bytes are there but storing them failed, it tries again.
+      summary: Get the offset at which to resume an upload
+      description: >-
+        The call aborts any PATCH of this upload that is in progress. If the server has received the whole file but failed to store it, this call
+        makes the server try again.
       responses:
         "200":
           description: The upload's state.
@@ -2493,50 +2598,52 @@ paths:
             Upload-Expires: { $ref: "#/components/headers/UploadExpires" }
             Rookery-Media-Id: { $ref: "#/components/headers/RookeryMediaId" }
             Upload-Length: { required: true, schema: { type: integer } }
-            Upload-Metadata: { description: As it was sent., schema: { type: string } }
+            Upload-Metadata: { description: The metadata that the client sent when it created the upload., schema: { type: string } }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "404": { description: "You have no such upload; start again.", $ref: "#/components/responses/NotFound" }
+        "404": { description: "You have no upload with this id. Start a new upload.", $ref: "#/components/responses/NotFound" }
         "412": { $ref: "#/components/responses/WrongTusVersion" }
         "423": { $ref: "#/components/responses/Locked" }
-        "429": { description: "Too many requests or uploads, or the daily quota is used up (`media_quota`).", $ref: "#/components/responses/RateLimited" }
-        "503": { description: "Retry later. With reason `disk_full`, the disk is down to its reserve.", $ref: "#/components/responses/Unavailable" }
+        "429": { description: "There are too many requests or uploads, or the daily upload quota is used up (reason `media_quota`).", $ref: "#/components/responses/RateLimited" }
+        "503": { description: "Retry later. The reason `disk_full` means that only the reserved disk space is left.", $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
     patch:
       tags: [uploads]
       operationId: appendToUpload
-      summary: Send the next bytes
-      description: It displaces an open PATCH. If it is cut short, what has arrived is kept.
+      summary: Append data to an upload
+      description: >-
+        The call aborts any other PATCH of this upload that is in progress. If the request is interrupted, the server keeps the bytes that it has
+        received.
       parameters:
         - { name: Upload-Offset, in: header, required: true, schema: { type: string, pattern: "^[0-9]{1,18}$" } }
       requestBody:
         content: { application/offset+octet-stream: {} }
       responses:
         "204":
-          description: The bytes are synced.
+          description: The data is synced to disk.
           headers:
             Upload-Offset: { $ref: "#/components/headers/UploadOffset" }
             Upload-Expires: { $ref: "#/components/headers/UploadExpires" }
             Rookery-Media-Id: { $ref: "#/components/headers/RookeryMediaId" }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "404": { description: "You have no such upload; start again.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "The offset is wrong, or a later request has taken over; ask with HEAD.", $ref: "#/components/responses/Conflict" }
+        "404": { description: "You have no upload with this id. Start a new upload.", $ref: "#/components/responses/NotFound" }
+        "409": { description: "The offset is wrong, or a later request has taken over the upload. Send a HEAD request to get the current offset.", $ref: "#/components/responses/Conflict" }
         "412": { $ref: "#/components/responses/WrongTusVersion" }
-        "413": { description: "The body goes beyond `Upload-Length`.", $ref: "#/components/responses/PayloadTooLarge" }
+        "413": { description: "The body would make the upload larger than `Upload-Length`.", $ref: "#/components/responses/PayloadTooLarge" }
         "415": { $ref: "#/components/responses/UnsupportedMediaType" }
         "423": { $ref: "#/components/responses/Locked" }
-        "429": { description: "Too many requests or uploads, or the daily quota is used up (`media_quota`).", $ref: "#/components/responses/RateLimited" }
-        "503": { description: "Retry later. With reason `disk_full`, the disk is down to its reserve.", $ref: "#/components/responses/Unavailable" }
+        "429": { description: "There are too many requests or uploads, or the daily upload quota is used up (reason `media_quota`).", $ref: "#/components/responses/RateLimited" }
+        "503": { description: "Retry later. The reason `disk_full` means that only the reserved disk space is left.", $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
     delete:
       tags: [uploads]
       operationId: deleteUpload
       summary: Delete an upload
       responses:
-        "204": { description: The upload is gone. Its media id stays valid if it has one. }
+        "204": { description: "The upload is deleted. If the upload already has a media id, that id remains valid." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "404": { description: "You have no such upload; start again.", $ref: "#/components/responses/NotFound" }
+        "404": { description: "You have no upload with this id. Start a new upload.", $ref: "#/components/responses/NotFound" }
         "412": { $ref: "#/components/responses/WrongTusVersion" }
         "423": { $ref: "#/components/responses/Locked" }
         "429": { $ref: "#/components/responses/RateLimited" }
@@ -2547,14 +2654,14 @@ paths:
     get:
       tags: [server]
       operationId: serverListUsers
-      summary: List the users
+      summary: List all users
       security: [{ apiKey: [] }]
       parameters:
         - { name: after, in: query, allowEmptyValue: true, schema: { type: string, pattern: "^([A-Za-fh-z0-9+_.@ -][A-Za-z0-9+_.@ -]{0,63}|g([A-Za-z0-9+.@ -][A-Za-z0-9+_.@ -]{0,62})?)?$" } }
         - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 1000, default: 100 } }
       responses:
         "200":
-          description: A page, in the order of the shards.
+          description: One page of users, ordered by shard.
           content:
             application/json:
               schema:
@@ -2576,10 +2683,10 @@ paths:
     put:
       tags: [server]
       operationId: serverPutUser
-      summary: Create or change a user
-      description: |
-        Works in every registration mode, and links no device. Omitted fields are unchanged.
-        With an external identity provider, `password` gets 403.
+      summary: Create or update a user
+      description: >-
+        The call works in every registration mode, and does not link a device. Fields that you omit keep their current values. If the server uses an
+        external identity provider, setting `password` returns 403.
       security: [{ apiKey: [] }]
       requestBody:
         required: false
@@ -2591,21 +2698,21 @@ paths:
               properties:
                 name: { $ref: "#/components/schemas/Name" }
                 password: { $ref: "#/components/schemas/NewPassword" }
-                picture: { type: string, maxLength: 256, format: max-256-bytes, description: An opaque id. }
+                picture: { type: string, maxLength: 256, format: max-256-bytes, description: An opaque id that identifies the picture. }
                 about: { type: string, maxLength: 512, format: max-512-bytes }
                 bot: { type: boolean }
                 data: { $ref: "#/components/schemas/Data" }
             example: { name: Alice }
       responses:
         "200":
-          description: The user existed.
+          description: The user already existed.
           content: { application/json: { schema: { type: object, required: [user], properties: { user: { $ref: "#/components/schemas/UserId" } } } } }
         "201":
           description: The user was created.
           content: { application/json: { schema: { type: object, required: [user], properties: { user: { $ref: "#/components/schemas/UserId" } } } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "409": { description: "`already_exists`: an id that differs only in case is in use.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "`already_exists`: another account has an id that differs only in case.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -2613,7 +2720,7 @@ paths:
     get:
       tags: [server]
       operationId: serverGetUser
-      summary: Read a user and its devices
+      summary: Get a user and the user's devices
       security: [{ apiKey: [] }]
       responses:
         "200":
@@ -2628,13 +2735,13 @@ paths:
     delete:
       tags: [server]
       operationId: serverDeleteUser
-      summary: Delete a user and its waiting messages
+      summary: Delete a user and the user's queued messages
       security: [{ apiKey: [] }]
       parameters:
-        - { name: media, in: query, description: "First bans the user and deletes all its uploads. After 503, repeat the call.", schema: { type: boolean, default: false } }
-        - { name: purge, in: query, description: "Also starts a purge of the user's messages and uploads, without a ban. The account may be deleted already. After 503, repeat the call.", schema: { type: boolean, default: false } }
+        - { name: media, in: query, description: "Bans the user and deletes all of the user's uploads before deleting the account. After a 503, retry the call.", schema: { type: boolean, default: false } }
+        - { name: purge, in: query, description: "Also starts a purge, which removes the user's messages and uploads. The user is not banned. This option works even if the account is already deleted. After a 503, retry the call.", schema: { type: boolean, default: false } }
       responses:
-        "204": { description: "Deleted." }
+        "204": { description: "The user is deleted." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such user.", $ref: "#/components/responses/NotFound" }
@@ -2648,8 +2755,8 @@ paths:
     put:
       tags: [server]
       operationId: serverBan
-      summary: End a user's sessions and refuse its tokens
-      description: It replaces an earlier ban, with its end.
+      summary: Ban a user
+      description: The server closes the user's sessions, and refuses the user's tokens. The new ban replaces any existing ban, including its expiry time.
       security: [{ apiKey: [] }]
       requestBody:
         required: false
@@ -2659,10 +2766,10 @@ paths:
               type: object
               additionalProperties: false
               properties:
-                until: { type: string, description: "When the ban ends by itself: a time in the future, in RFC 3339. Without it the ban has no end." }
+                until: { type: string, description: "When the ban expires, as a future time in RFC 3339 format. If omitted, the ban never expires." }
             example: { until: "2999-01-01T00:00:00Z" }
       responses:
-        "204": { description: "The sessions have ended." }
+        "204": { description: "The user is banned, and the user's sessions are closed." }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
@@ -2673,7 +2780,7 @@ paths:
     delete:
       tags: [server]
       operationId: serverUnban
-      summary: Lift a ban
+      summary: Unban a user
       security: [{ apiKey: [] }]
       responses:
         "204": { description: "The user is not banned." }
@@ -2690,12 +2797,14 @@ paths:
     post:
       tags: [server]
       operationId: serverPurge
-      summary: Ban a user, and remove its messages, reactions, status posts and files from the server
-      description: Devices keep the encrypted messages that they have received. The account may be deleted already. Repeating the call is safe.
+      summary: Ban a user, and purge the user's messages, reactions, status posts and files
+      description: >-
+        The purge removes the user's content from the server. Devices keep the encrypted messages that they have already received. The call works even
+        if the account is already deleted, and is safe to retry.
       security: [{ apiKey: [] }]
       responses:
         "202":
-          description: The user is banned, and the purge will finish by itself.
+          description: The user is banned, and the purge continues in the background.
           content: { application/json: { schema: { $ref: "#/components/schemas/Purge" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
@@ -2706,15 +2815,15 @@ paths:
     get:
       tags: [server]
       operationId: serverGetPurge
-      summary: Read the progress of a user's purge
+      summary: Get the progress of a user's purge
       security: [{ apiKey: [] }]
       responses:
         "200":
-          description: The latest purge.
+          description: The state of the most recent purge.
           content: { application/json: { schema: { $ref: "#/components/schemas/Purge" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "404": { description: "There is no such user, or it has not been purged.", $ref: "#/components/responses/NotFound" }
+        "404": { description: "There is no such user, or no purge was started for the user.", $ref: "#/components/responses/NotFound" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -2726,14 +2835,14 @@ paths:
     put:
       tags: [server]
       operationId: serverAddContact
-      summary: Add a contact, to whom the user may write under the rule start-chats
+      summary: Add a contact whom the user may message despite the `start-chats` rule
       security: [{ apiKey: [] }]
       responses:
-        "204": { description: "`user` is a contact. It need not be registered yet." }
+        "204": { description: "`user` is now a contact. That id does not have to be registered yet." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such user.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "The limit of 4096 contacts is reached.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "The contact list has reached its limit of 4,096 users.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -2762,7 +2871,7 @@ paths:
       parameters:
         - name: after
           in: query
-          description: The `next` of the previous page.
+          description: The `next` value from the previous page.
           allowEmptyValue: true
           schema: { type: string }
         - name: limit
@@ -2791,12 +2900,12 @@ paths:
     get:
       tags: [server]
       operationId: serverReadHistory
-      summary: Read a page of history as a user sees it
+      summary: Read a page of a conversation's history as a user sees it
       security: [{ apiKey: [] }]
       parameters:
-        - { name: limit, in: query, description: Edits and reactions do not count., schema: { type: integer, minimum: 1, maximum: 256, default: 50 } }
-        - { name: before, in: query, description: A cursor., schema: { type: string } }
-        - { name: after, in: query, description: A cursor., schema: { type: string } }
+        - { name: limit, in: query, description: The maximum number of messages in the page. Edits and reactions do not count towards this limit., schema: { type: integer, minimum: 1, maximum: 256, default: 50 } }
+        - { name: before, in: query, description: The `before` cursor from another page. Returns older messages., schema: { type: string } }
+        - { name: after, in: query, description: The `after` cursor from another page. Returns newer messages., schema: { type: string } }
         - { name: around, in: query, schema: { $ref: "#/components/schemas/MessageId" } }
       responses:
         "200": { $ref: "#/components/responses/HistoryPage" }
@@ -2823,16 +2932,22 @@ paths:
       tags: [server]
       operationId: serverRemoveMessage
       summary: Remove a message for everyone
-      description: Any message of the chat or group, whoever wrote it. The user need not be a member, and the group may have been deleted within `time-to-live`.
+      description: >-
+        The call can remove any message of the direct chat or group, regardless of its author. The user in the path does not have to be a member of
+        the group. The call also works for a group that was deleted less than `time-to-live` ago.
       security: [{ apiKey: [] }]
       parameters:
         - name: author
           in: query
-          description: The message's author. Another user's message is not removed. If a deleted group no longer knows the id of a plaintext message, its former members get a `delete` in this name.
+          description: >-
+            Removes the message only if this user wrote it. A deleted group may no longer know the id of a plaintext message. In that case, the
+            group's former members receive a `delete` on behalf of this user.
           schema: { $ref: "#/components/schemas/UserId" }
         - name: olderChanges
           in: query
-          description: Also removes all encrypted edits, reactions, deletions and timers that the author has sent here from an older SDK since the message. The server cannot tell which of them edit it.
+          description: >-
+            Also removes every encrypted edit, reaction, deletion and timer change that the author sent to this conversation from an older SDK after
+            the message. The server removes them all because it cannot tell which of them edit the message.
           schema: { type: boolean, default: false }
         - $ref: "#/components/parameters/RemoveMedia"
       responses:
@@ -2852,8 +2967,7 @@ paths:
       tags: [server]
       operationId: serverLinkDevice
       summary: Link a device without a password
-      description: |
-        The fields are those of `login`.
+      description: The fields have the same meanings as in `login`.
       security: [{ apiKey: [] }]
       requestBody:
         required: false
@@ -2868,13 +2982,13 @@ paths:
             example: { deviceName: phone }
       responses:
         "201":
-          description: The device, its first token and its refresh token.
+          description: The new device, with its first token and its refresh token.
           content: { application/json: { schema: { $ref: "#/components/schemas/Token" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "Reason `banned`.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "The user is banned (reason `banned`).", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such user.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "Reason `too_many_devices`: unlink one of `devices`, or set `replaceOldest`.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "The reason is `too_many_devices`. Unlink one of the devices that the error lists in `devices`, or set `replaceOldest`.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -2890,7 +3004,7 @@ paths:
       summary: Unlink a device
       security: [{ apiKey: [] }]
       responses:
-        "204": { description: "Its tokens and sessions have ended." }
+        "204": { description: "The device's tokens are revoked, and its sessions are closed." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such user or device.", $ref: "#/components/responses/NotFound" }
@@ -2905,7 +3019,7 @@ paths:
     post:
       tags: [server]
       operationId: serverCreateToken
-      summary: Get a new token for a device
+      summary: Create a new token for a device
       security: [{ apiKey: [] }]
       responses:
         "201":
@@ -2913,7 +3027,7 @@ paths:
           content: { application/json: { schema: { $ref: "#/components/schemas/Token" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "Reason `banned`.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "The user is banned (reason `banned`).", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such user or device.", $ref: "#/components/responses/NotFound" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -2925,7 +3039,7 @@ paths:
     get:
       tags: [server]
       operationId: serverExportUser
-      summary: Download all that the server holds about a user
+      summary: Export all data that the server stores about a user
       security: [{ apiKey: [] }]
       responses:
         "200": { $ref: "#/components/responses/Export" }
@@ -2942,12 +3056,12 @@ paths:
       operationId: serverUploadMedia
       summary: Upload a file
       security: [{ apiKey: [] }]
-      description: |
-        The body is the file, with its own content type, or a form. It must not be empty or compressed.
-        By default a document may have 100 MiB, and any other type 16 MiB.
+      description: >-
+        The body is either the file itself, with the file's content type, or a multipart form. The body must not be empty or compressed. By default, a
+        document can be at most 100 MiB, and a file of any other type at most 16 MiB.
       parameters:
         - { $ref: "#/components/parameters/Uploader" }
-        - { name: type, in: query, description: It chooses the size limit., schema: { $ref: "#/components/schemas/MediaType" } }
+        - { name: type, in: query, description: "The media type, which determines the size limit.", schema: { $ref: "#/components/schemas/MediaType" } }
         - { name: name, in: query, allowEmptyValue: true, schema: { $ref: "#/components/schemas/FileName" } }
       requestBody:
         required: true
@@ -2964,7 +3078,7 @@ paths:
                 file: { type: string, contentMediaType: application/octet-stream }
       responses:
         "201":
-          description: The file is synced on a majority of its nodes.
+          description: The file is synced to disk on a majority of the nodes that store it.
           headers:
             Location: { $ref: "#/components/headers/Location" }
           content: { application/json: { schema: { $ref: "#/components/schemas/Media" } } }
@@ -2973,8 +3087,8 @@ paths:
         "403": { description: "The user is banned.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such user.", $ref: "#/components/responses/NotFound" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
-        "429": { description: "Too many requests or uploads, or the daily quota is used up (`media_quota`).", $ref: "#/components/responses/RateLimited" }
-        "503": { description: "Retry later. With reason `disk_full`, the disk is down to its reserve.", $ref: "#/components/responses/Unavailable" }
+        "429": { description: "There are too many requests or uploads, or the daily upload quota is used up (reason `media_quota`).", $ref: "#/components/responses/RateLimited" }
+        "503": { description: "Retry later. The reason `disk_full` means that only the reserved disk space is left.", $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
     get:
       tags: [server]
@@ -2985,11 +3099,11 @@ paths:
         - { $ref: "#/components/parameters/Uploader" }
         - { name: sha256, in: query, schema: { $ref: "#/components/schemas/Sha256" } }
         - { name: name, in: query, allowEmptyValue: true, schema: { $ref: "#/components/schemas/FileName" } }
-        - { name: after, in: query, allowEmptyValue: true, description: "`next` of the previous page.", schema: { type: string, pattern: "^(m_[a-z2-7]{48})?$" } }
+        - { name: after, in: query, allowEmptyValue: true, description: "The `next` value from the previous page.", schema: { type: string, pattern: "^(m_[a-z2-7]{48})?$" } }
         - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 100, default: 100 } }
       responses:
         "200":
-          description: A page, in the order of ids.
+          description: One page of uploads, sorted by id.
           content:
             application/json:
               schema:
@@ -3016,13 +3130,13 @@ paths:
       summary: Download a file
       security: [{ apiKey: [] }]
       parameters:
-        - { name: Range, in: header, description: With more than 16 ranges you get the whole file., schema: { type: string, examples: [bytes=0-1023] } }
+        - { name: Range, in: header, description: "If you request more than 16 ranges, the server returns the whole file.", schema: { type: string, examples: [bytes=0-1023] } }
         - { name: If-Range, in: header, schema: { type: string } }
         - { name: If-Match, in: header, schema: { type: string } }
         - { name: If-None-Match, in: header, schema: { type: string } }
       responses:
         "200":
-          description: The file. A type that a browser could run is replaced by `application/octet-stream`.
+          description: The file. If a browser could execute the file's content type, the server sends `application/octet-stream` instead.
           headers:
             ETag: { $ref: "#/components/headers/ETag" }
             Cache-Control: { $ref: "#/components/headers/CacheControl" }
@@ -3031,7 +3145,7 @@ paths:
             Accept-Ranges: { $ref: "#/components/headers/AcceptRanges" }
           content: { "*/*": {} }
         "206":
-          description: One range, or several as `multipart/byteranges`.
+          description: The requested range. Several ranges are returned as `multipart/byteranges`.
           headers:
             ETag: { $ref: "#/components/headers/ETag" }
             Cache-Control: { $ref: "#/components/headers/CacheControl" }
@@ -3041,15 +3155,15 @@ paths:
             Content-Range: { $ref: "#/components/headers/ContentRange" }
           content: { "*/*": {} }
         "304":
-          description: "`If-None-Match` has the file's ETag."
+          description: "`If-None-Match` matches the file's ETag."
           headers:
             ETag: { $ref: "#/components/headers/ETag" }
             Cache-Control: { $ref: "#/components/headers/CacheControl" }
             Content-Disposition: { $ref: "#/components/headers/ContentDisposition" }
             Content-Security-Policy: { $ref: "#/components/headers/ContentSecurityPolicy" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "404": { description: "There is no such media.", $ref: "#/components/responses/NotFound" }
-        "412": { description: "`If-Match` does not have the ETag.", $ref: "#/components/responses/Problem" }
+        "404": { description: "There is no such media id.", $ref: "#/components/responses/NotFound" }
+        "412": { description: "`If-Match` does not match the file's ETag.", $ref: "#/components/responses/Problem" }
         "416": { $ref: "#/components/responses/RangeNotSatisfiable" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -3057,15 +3171,15 @@ paths:
     delete:
       tags: [server]
       operationId: serverDeleteMedia
-      summary: Take a file down, with every id of the same bytes
+      summary: Take down a file, including every media id with the same content
       security: [{ apiKey: [] }]
       parameters:
-        - { name: idOnly, in: query, description: "Ends only this id. Other uploads of the same bytes stay.", schema: { type: boolean, default: false } }
+        - { name: idOnly, in: query, description: "Deletes only this media id. Other uploads of the same content remain available.", schema: { type: boolean, default: false } }
       responses:
-        "204": { description: Every node refuses the ids. The file goes with its last id. }
+        "204": { description: Every node now refuses the deleted ids. The server deletes the file itself when no id refers to it any more. }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "404": { description: "There is no such media.", $ref: "#/components/responses/NotFound" }
+        "404": { description: "There is no such media id.", $ref: "#/components/responses/NotFound" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -3076,11 +3190,11 @@ paths:
     post:
       tags: [server]
       operationId: serverCreateMediaLink
-      summary: Make a link that needs no token
+      summary: Create a signed download link that needs no token
       security: [{ apiKey: [] }]
       responses:
         "201":
-          description: Everyone gets the same link within one clock hour.
+          description: The signed link. Within one clock hour, all callers get the same link for a file.
           content:
             application/json:
               schema:
@@ -3090,7 +3204,7 @@ paths:
                   url: { type: string }
                   expiresAt: { type: string, format: date-time }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "404": { description: "There is no such media.", $ref: "#/components/responses/NotFound" }
+        "404": { description: "There is no such media id.", $ref: "#/components/responses/NotFound" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -3101,17 +3215,17 @@ paths:
     post:
       tags: [server]
       operationId: serverRenewMedia
-      summary: Restart a media id's time to live
+      summary: Reset the time to live of a media id
       security: [{ apiKey: [] }]
-      description: Anyone with the id may renew it. A send renews its own files.
+      description: Anyone who knows a media id can renew it. Sending a message automatically renews the ids of the message's files.
       responses:
         "200":
-          description: The new expiry.
+          description: The new expiry time.
           content:
             application/json:
               schema: { type: object, required: [expiresAt], properties: { expiresAt: { type: string, format: date-time } } }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "404": { description: "There is no such media.", $ref: "#/components/responses/NotFound" }
+        "404": { description: "There is no such media id.", $ref: "#/components/responses/NotFound" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -3120,11 +3234,11 @@ paths:
     options:
       tags: [server, uploads]
       operationId: serverDescribeUploads
-      summary: Ask which parts of tus the server has
+      summary: Get the tus features that the server supports
       security: []
       responses:
         "204":
-          description: The version, the extensions, and the largest file of any type.
+          description: The headers report the tus version, the supported extensions, and the largest file size that any media type allows.
           headers:
             Tus-Version: { $ref: "#/components/headers/TusVersion" }
             Tus-Extension: { required: true, schema: { type: string, examples: ["creation,creation-with-upload,termination,expiration"] } }
@@ -3134,24 +3248,24 @@ paths:
     post:
       tags: [server, uploads]
       operationId: serverCreateUpload
-      summary: Begin a resumable upload
+      summary: Start a resumable upload
       security: [{ apiKey: [] }]
       parameters:
         - { $ref: "#/components/parameters/Uploader" }
         - { $ref: "#/components/parameters/TusResumable" }
-        - { name: Upload-Length, in: header, required: true, description: The file's size., schema: { type: string, pattern: "^0*[1-9][0-9]{0,17}$" } }
+        - { name: Upload-Length, in: header, required: true, description: The file's size in bytes., schema: { type: string, pattern: "^0*[1-9][0-9]{0,17}$" } }
         - name: Upload-Metadata
           in: header
-          description: |
-            Keys, each with a space and its value in base64, separated by commas. The server reads
-            `type`, `name` (or `filename`) and `filetype`, the content type.
+          description: >-
+            A comma-separated list of pairs. Each pair consists of a key, a space and a base64-encoded value. The server uses the keys `type`, `name`
+            (or `filename`) and `filetype`. `filetype` is the file's content type.
           schema: { type: string, maxLength: 4096, format: max-4096-bytes, examples: ["type aW1hZ2U=,name Y2F0LmpwZw=="] }
       requestBody:
-        description: The first bytes, or all.
+        description: The first part of the file, or the whole file.
         content: { application/offset+octet-stream: {} }
       responses:
         "201":
-          description: The upload exists.
+          description: The upload is created.
           headers:
             Location: { $ref: "#/components/headers/Location" }
             Upload-Offset: { $ref: "#/components/headers/UploadOffset" }
@@ -3165,20 +3279,22 @@ paths:
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "415": { $ref: "#/components/responses/UnsupportedMediaType" }
         "423": { $ref: "#/components/responses/Locked" }
-        "429": { description: "Too many requests or uploads, or the daily quota is used up (`media_quota`).", $ref: "#/components/responses/RateLimited" }
-        "503": { description: "Retry later. With reason `disk_full`, the disk is down to its reserve.", $ref: "#/components/responses/Unavailable" }
+        "429": { description: "There are too many requests or uploads, or the daily upload quota is used up (reason `media_quota`).", $ref: "#/components/responses/RateLimited" }
+        "503": { description: "Retry later. The reason `disk_full` means that only the reserved disk space is left.", $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
 
   /v1/server/uploads/{upload}:
     parameters:
-      - { name: upload, in: path, required: true, description: From `Location`., schema: { type: string, pattern: "^u_[a-z2-7]{24}_[0-9a-f-]{36}$" } }
+      - { name: upload, in: path, required: true, description: "The upload's id, from the `Location` header that was returned when the upload was created.", schema: { type: string, pattern: "^u_[a-z2-7]{24}_[0-9a-f-]{36}$" } }
       - { $ref: "#/components/parameters/TusResumable" }
     head:
       tags: [server, uploads]
       operationId: serverGetUpload
-      summary: Ask where to resume
+      summary: Get the offset at which to resume an upload
       security: [{ apiKey: [] }]
-      description: It displaces an open PATCH. If all bytes are there but storing them failed, it tries again.
+      description: >-
+        The call aborts any PATCH of this upload that is in progress. If the server has received the whole file but failed to store it, this call
+        makes the server try again.
       parameters:
         - { $ref: "#/components/parameters/Uploader" }
       responses:
@@ -3189,22 +3305,24 @@ paths:
             Upload-Expires: { $ref: "#/components/headers/UploadExpires" }
             Rookery-Media-Id: { $ref: "#/components/headers/RookeryMediaId" }
             Upload-Length: { required: true, schema: { type: integer } }
-            Upload-Metadata: { description: As it was sent., schema: { type: string } }
+            Upload-Metadata: { description: The metadata that the client sent when it created the upload., schema: { type: string } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "The user is banned.", $ref: "#/components/responses/PermissionDenied" }
-        "404": { description: "The user has no such upload; start again.", $ref: "#/components/responses/NotFound" }
+        "404": { description: "The user has no upload with this id. Start a new upload.", $ref: "#/components/responses/NotFound" }
         "412": { $ref: "#/components/responses/WrongTusVersion" }
         "423": { $ref: "#/components/responses/Locked" }
-        "429": { description: "Too many requests or uploads, or the daily quota is used up (`media_quota`).", $ref: "#/components/responses/RateLimited" }
-        "503": { description: "Retry later. With reason `disk_full`, the disk is down to its reserve.", $ref: "#/components/responses/Unavailable" }
+        "429": { description: "There are too many requests or uploads, or the daily upload quota is used up (reason `media_quota`).", $ref: "#/components/responses/RateLimited" }
+        "503": { description: "Retry later. The reason `disk_full` means that only the reserved disk space is left.", $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
     patch:
       tags: [server, uploads]
       operationId: serverAppendToUpload
-      summary: Send the next bytes
+      summary: Append data to an upload
       security: [{ apiKey: [] }]
-      description: It displaces an open PATCH. If it is cut short, what has arrived is kept.
+      description: >-
+        The call aborts any other PATCH of this upload that is in progress. If the request is interrupted, the server keeps the bytes that it has
+        received.
       parameters:
         - { $ref: "#/components/parameters/Uploader" }
         - { name: Upload-Offset, in: header, required: true, schema: { type: string, pattern: "^[0-9]{1,18}$" } }
@@ -3212,7 +3330,7 @@ paths:
         content: { application/offset+octet-stream: {} }
       responses:
         "204":
-          description: The bytes are synced.
+          description: The data is synced to disk.
           headers:
             Upload-Offset: { $ref: "#/components/headers/UploadOffset" }
             Upload-Expires: { $ref: "#/components/headers/UploadExpires" }
@@ -3220,14 +3338,14 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "The user is banned.", $ref: "#/components/responses/PermissionDenied" }
-        "404": { description: "The user has no such upload; start again.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "The offset is wrong, or a later request has taken over; ask with HEAD.", $ref: "#/components/responses/Conflict" }
+        "404": { description: "The user has no upload with this id. Start a new upload.", $ref: "#/components/responses/NotFound" }
+        "409": { description: "The offset is wrong, or a later request has taken over the upload. Send a HEAD request to get the current offset.", $ref: "#/components/responses/Conflict" }
         "412": { $ref: "#/components/responses/WrongTusVersion" }
-        "413": { description: "The body goes beyond `Upload-Length`.", $ref: "#/components/responses/PayloadTooLarge" }
+        "413": { description: "The body would make the upload larger than `Upload-Length`.", $ref: "#/components/responses/PayloadTooLarge" }
         "415": { $ref: "#/components/responses/UnsupportedMediaType" }
         "423": { $ref: "#/components/responses/Locked" }
-        "429": { description: "Too many requests or uploads, or the daily quota is used up (`media_quota`).", $ref: "#/components/responses/RateLimited" }
-        "503": { description: "Retry later. With reason `disk_full`, the disk is down to its reserve.", $ref: "#/components/responses/Unavailable" }
+        "429": { description: "There are too many requests or uploads, or the daily upload quota is used up (reason `media_quota`).", $ref: "#/components/responses/RateLimited" }
+        "503": { description: "Retry later. The reason `disk_full` means that only the reserved disk space is left.", $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
     delete:
       tags: [server, uploads]
@@ -3237,11 +3355,11 @@ paths:
       parameters:
         - { $ref: "#/components/parameters/Uploader" }
       responses:
-        "204": { description: The upload is gone. Its media id stays valid if it has one. }
+        "204": { description: "The upload is deleted. If the upload already has a media id, that id remains valid." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "The user is banned.", $ref: "#/components/responses/PermissionDenied" }
-        "404": { description: "The user has no such upload; start again.", $ref: "#/components/responses/NotFound" }
+        "404": { description: "The user has no upload with this id. Start a new upload.", $ref: "#/components/responses/NotFound" }
         "412": { $ref: "#/components/responses/WrongTusVersion" }
         "423": { $ref: "#/components/responses/Locked" }
         "429": { $ref: "#/components/responses/RateLimited" }
@@ -3252,13 +3370,13 @@ paths:
     post:
       tags: [server]
       operationId: serverSend
-      summary: Send a message as any user
-      description: |
-        As `POST /v1/messages`, but from device 0 of `from`. All of the sender's devices get a copy.
-        It needs `id` or Idempotency-Key.
+      summary: Send a message on behalf of any user
+      description: >-
+        The call works like `POST /v1/messages`, but the message comes from device 0 of the user in `from`. Device 0 represents the backend. All of
+        the sender's devices receive a copy. The request must have an `id` or an `Idempotency-Key` header.
       security: [{ apiKey: [] }]
       parameters:
-        - { name: Idempotency-Key, in: header, description: "Any text. Without `id`, the id is derived from `from`, `to` and this key.", schema: { type: string, minLength: 1, maxLength: 256, format: max-256-bytes } }
+        - { name: Idempotency-Key, in: header, description: "Any text. If the body has no `id`, the server derives the message id from `from`, `to` and this key.", schema: { type: string, minLength: 1, maxLength: 256, format: max-256-bytes } }
       requestBody:
         required: true
         content:
@@ -3272,10 +3390,12 @@ paths:
                 id: { $ref: "#/components/schemas/MessageId" }
                 to: { $ref: "#/components/schemas/Conversation" }
                 kind: { $ref: "#/components/schemas/Kind", default: TEXT }
-                payload: { $ref: "#/components/schemas/Bytes", description: Opaque; at most 64 KiB before base64. }
+                payload: { $ref: "#/components/schemas/Bytes", description: "Opaque data, at most 64 KiB before base64 encoding." }
                 payloads:
                   type: array
-                  description: One payload per device instead of `payload`, 256 KiB in all. Must name exactly the recipient's devices and all of the sender's. Not for groups.
+                  description: >-
+                    A separate payload for each device, as an alternative to `payload`. The list must contain exactly the recipient's devices and all
+                    of the sender's devices. The payloads can be at most 256 KiB in total. Not supported in groups.
                   items:
                     title: DevicePayload
                     type: object
@@ -3288,24 +3408,24 @@ paths:
                 replyTo: { $ref: "#/components/schemas/MessageId" }
                 media: { $ref: "#/components/schemas/SendMedia" }
                 mentions: { $ref: "#/components/schemas/Mentions" }
-                ttl: { type: string, pattern: "^(0|[1-9][0-9]{0,10})(\\.[0-9]{1,9})?s$", not: { pattern: "^0(\\.0+)?s$" }, description: "How long it may wait, such as `3600s`; capped by the server's time to live." }
+                ttl: { type: string, pattern: "^(0|[1-9][0-9]{0,10})(\\.[0-9]{1,9})?s$", not: { pattern: "^0(\\.0+)?s$" }, description: "How long the message may stay queued, such as `3600s`. The value is capped at the server's `time-to-live` setting." }
                 push: { type: string, enum: [NONE, NORMAL, URGENT] }
                 epoch: { $ref: "#/components/schemas/SendEpoch" }
                 timer: { $ref: "#/components/schemas/SendTimer" }
             example: { id: 01935b3e-6f2c-7a4e-9d1b-2c3d4e5f6a7b, from: shop, to: { user: bob }, payload: aGVsbG8= }
       responses:
         "200":
-          description: The message is on disk. `duplicate` is set if it was accepted earlier.
+          description: The message is stored on disk. `duplicate` is true if the server had already accepted this message.
           content: { application/json: { schema: { $ref: "#/components/schemas/Sent" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "The sender is banned, is not a member of that group, or may not send to it.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "The sender is banned, is not a member of the group, or is not allowed to send to the group.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such sender or recipient.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "Reason `devices_mismatch`, with `missing` and `extra`; or `members_changed`, if `epoch` is not the group's.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "With the reason `devices_mismatch`, `payloads` does not match the current devices, and the error lists the differences in `missing` and `extra`. With the reason `members_changed`, `epoch` is not the group's current epoch.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
-        "507": { description: "The recipient's mailbox is full, or this sender's share of it.", $ref: "#/components/responses/MailboxFull" }
+        "507": { description: "The recipient's mailbox is full, or the sender has used up their share of that mailbox.", $ref: "#/components/responses/MailboxFull" }
         default: { $ref: "#/components/responses/Problem" }
 
   /v1/reports:
@@ -3313,9 +3433,9 @@ paths:
       tags: [contacts]
       operationId: report
       summary: Report another user to the operator
-      description: |
-        The user need not exist any more, and is not told. A retry with the same content gets the same id.
-        An account may make 20 reports a day, and then gets 429 with the reason `reports`. See docs/operators/moderation.md.
+      description: >-
+        The reported user is not notified. You can report an account that no longer exists. A retry with the same content returns the same report id.
+        An account can make 20 reports per day, and further reports return 429 with the reason `reports`. See docs/operators/moderation.md.
       requestBody:
         required: true
         content:
@@ -3336,7 +3456,7 @@ paths:
             example: { user: bob, reason: Spam }
       responses:
         "201":
-          description: The report is on disk on a majority.
+          description: The report is stored on disk on a majority of the replicas.
           content:
             application/json:
               schema: { type: object, required: [id], properties: { id: { type: string } } }
@@ -3351,7 +3471,7 @@ paths:
     get:
       tags: [server]
       operationId: serverListReports
-      summary: List the open or the resolved reports
+      summary: List open or resolved reports
       security: [{ apiKey: [] }]
       parameters:
         - { name: state, in: query, schema: { type: string, enum: [open, resolved], default: open } }
@@ -3359,7 +3479,9 @@ paths:
         - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 1000, default: 100 } }
       responses:
         "200":
-          description: A page, newest first. Large reports make it shorter. Pass `next` as `after` until `end` is true.
+          description: >-
+            One page of reports, newest first. A page contains fewer reports if they are large. To get the next page, set `after` to the response's
+            `next`, and continue until `end` is true.
           content:
             application/json:
               schema:
@@ -3381,10 +3503,10 @@ paths:
     post:
       tags: [server]
       operationId: serverResolveReport
-      summary: Close a report
+      summary: Resolve a report
       security: [{ apiKey: [] }]
       responses:
-        "204": { description: "Resolved, now or earlier." }
+        "204": { description: "The report is resolved. This status is also returned if the report was already resolved." }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { $ref: "#/components/responses/NotFound" }
         "429": { $ref: "#/components/responses/RateLimited" }
@@ -3395,8 +3517,10 @@ paths:
     post:
       tags: [server]
       operationId: serverTyping
-      summary: Show typing or a draft as any user
-      description: Takes `from` and the fields of the `typing` frame. It is never stored, and a non-member's is dropped.
+      summary: Send a typing indicator or a draft on behalf of any user
+      description: >-
+        The body has `from` and the fields of the WebSocket `typing` frame. The server never stores a typing indicator or a draft. It drops either one
+        if the conversation is a group and the sender is not a member.
       security: [{ apiKey: [] }]
       requestBody:
         required: true
@@ -3411,10 +3535,10 @@ paths:
                 conversation: { $ref: "#/components/schemas/Conversation" }
                 "on": { type: boolean }
                 id: { $ref: "#/components/schemas/MessageId" }
-                draft: { type: string, description: "The whole text so far of the message `id`, at most 32 KiB." }
+                draft: { type: string, description: "The full text so far of the message that `id` identifies. At most 32 KiB." }
             example: { from: shop, conversation: { user: bob }, "on": true }
       responses:
-        "204": { description: "Taken, whether or not anyone gets it." }
+        "204": { description: "The request is accepted. This does not mean that any device received it." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "The sender is banned.", $ref: "#/components/responses/PermissionDenied" }
@@ -3426,12 +3550,14 @@ paths:
 
   /v1/server/group-keys/{key}:
     parameters:
-      - { name: key, in: path, required: true, description: "Any text without control characters.", schema: { type: string, minLength: 1, maxLength: 256, format: max-256-bytes, pattern: '^[^\x00-\x1f\x7f-\x9f]+$' } }
+      - { name: key, in: path, required: true, description: "The group key, which is your own identifier for the group. It can be any text without control characters.", schema: { type: string, minLength: 1, maxLength: 256, format: max-256-bytes, pattern: '^[^\x00-\x1f\x7f-\x9f]+$' } }
     put:
       tags: [server]
       operationId: serverPutGroupKey
-      summary: Find a group by your own key, or create it
-      description: Calls for one key make one group. A group that exists is not changed. In a new one, `whoMayAdd` is `ADMINS` by default.
+      summary: Get or create a group by its group key
+      description: >-
+        All calls with the same key refer to the same group. If the group already exists, the call does not change it. In a new group, `whoMayAdd`
+        defaults to `ADMINS`.
       security: [{ apiKey: [] }]
       requestBody:
         required: true
@@ -3456,16 +3582,16 @@ paths:
             example: { owner: alice, name: Climbing, members: [bob] }
       responses:
         "200":
-          description: The group that has the key.
+          description: The existing group with this key.
           content: { application/json: { schema: { allOf: [{ $ref: "#/components/schemas/GroupWithoutRole" }, { required: [notAdded] }] } } }
         "201":
-          description: The group as its owner sees it.
+          description: The new group, as its owner sees it.
           content: { application/json: { schema: { allOf: [{ $ref: "#/components/schemas/Group" }, { required: [notAdded] }] } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "The owner is banned.", $ref: "#/components/responses/PermissionDenied" }
-        "404": { description: "There is no such owner.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "Reason `too_many_members` or `too_many_groups`.", $ref: "#/components/responses/Conflict" }
+        "404": { description: "The user in `owner` does not exist.", $ref: "#/components/responses/NotFound" }
+        "409": { description: "The reason is `too_many_members` or `too_many_groups`.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -3473,11 +3599,11 @@ paths:
     get:
       tags: [server]
       operationId: serverGetGroupKey
-      summary: Find a group by your own key
+      summary: Get a group by its group key
       security: [{ apiKey: [] }]
       responses:
         "200":
-          description: The group that has the key.
+          description: The existing group with this key.
           content: { application/json: { schema: { $ref: "#/components/schemas/GroupWithoutRole" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
@@ -3490,12 +3616,13 @@ paths:
     post:
       tags: [server]
       operationId: serverCreateGroup
-      summary: Create a group for an owner
-      description: |
-        As `POST /v1/groups`, but blocks keep no member out, and `whoMayAdd` is `ADMINS` by default.
+      summary: Create a group on behalf of its owner
+      description: >-
+        The call works like `POST /v1/groups`, with two differences. Users are added even if they have blocked the owner, and `whoMayAdd` defaults to
+        `ADMINS`.
       security: [{ apiKey: [] }]
       parameters:
-        - { name: Idempotency-Key, in: header, description: "Any text. A later call with the same owner and key returns the same group.", schema: { type: string, minLength: 1, maxLength: 256, format: max-256-bytes } }
+        - { name: Idempotency-Key, in: header, description: "Any text. A later call with the same owner and the same key returns the existing group.", schema: { type: string, minLength: 1, maxLength: 256, format: max-256-bytes } }
       requestBody:
         required: true
         content:
@@ -3519,13 +3646,13 @@ paths:
             example: { owner: alice, name: Climbing, members: [bob] }
       responses:
         "201":
-          description: The group as its owner sees it.
+          description: The new group, as its owner sees it.
           content: { application/json: { schema: { allOf: [{ $ref: "#/components/schemas/Group" }, { required: [notAdded] }] } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "The owner is banned, or has left the group that the key names.", $ref: "#/components/responses/PermissionDenied" }
-        "404": { description: "There is no such owner, or the key names a group that was deleted.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "Reason `too_many_members` or `too_many_groups`.", $ref: "#/components/responses/Conflict" }
+        "403": { description: "The owner is banned, or the idempotency key belongs to a group that the owner has left.", $ref: "#/components/responses/PermissionDenied" }
+        "404": { description: "The user in `owner` does not exist, or the idempotency key belongs to a group that was deleted.", $ref: "#/components/responses/NotFound" }
+        "409": { description: "The reason is `too_many_members` or `too_many_groups`.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -3541,7 +3668,7 @@ paths:
         - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 256, default: 100 } }
       responses:
         "200":
-          description: A page.
+          description: One page of results.
           content:
             application/json:
               schema:
@@ -3549,7 +3676,7 @@ paths:
                 required: [groups, next, end]
                 properties:
                   groups: { type: array, items: { $ref: "#/components/schemas/Group" } }
-                  quarantined: { type: array, items: { $ref: "#/components/schemas/GroupId" }, description: "Groups of this page that are out of service, and therefore not in `groups`. Absent if there are none." }
+                  quarantined: { type: array, items: { $ref: "#/components/schemas/GroupId" }, description: "The groups that are missing from this page because they are quarantined (taken out of service). Absent if there are none." }
                   next: { type: string }
                   end: { type: boolean }
         "400": { $ref: "#/components/responses/InvalidArgument" }
@@ -3565,7 +3692,7 @@ paths:
     get:
       tags: [server]
       operationId: serverGetGroup
-      summary: Read a group
+      summary: Get a group
       security: [{ apiKey: [] }]
       responses:
         "200":
@@ -3580,7 +3707,7 @@ paths:
     patch:
       tags: [server]
       operationId: serverPatchGroup
-      summary: Change a group
+      summary: Update a group's settings
       security: [{ apiKey: [] }]
       requestBody:
         required: false
@@ -3600,7 +3727,7 @@ paths:
                 encrypted: { $ref: "#/components/schemas/Encrypted" }
       responses:
         "200":
-          description: The group after the change.
+          description: The updated group.
           content: { application/json: { schema: { $ref: "#/components/schemas/GroupWithoutRole" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
@@ -3614,10 +3741,10 @@ paths:
       tags: [server]
       operationId: serverDeleteGroup
       summary: Delete a group
-      description: It also erases the history of a group that is closed, or whose last member has left.
+      description: The call can also erase the history of a closed group, or of a group whose last member has left.
       security: [{ apiKey: [] }]
       responses:
-        "204": { description: "Deleted." }
+        "204": { description: "The group is deleted." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
@@ -3632,7 +3759,9 @@ paths:
       tags: [server]
       operationId: serverCloseGroup
       summary: Close a group
-      description: The group leaves its members' lists, and nobody can write to it. Its members and the backend can still read its history. Repeating the call is safe.
+      description: >-
+        Closing makes a group read-only, and removes the group from its members' lists. The members and the backend can still read the group's
+        history. The call is safe to retry.
       security: [{ apiKey: [] }]
       responses:
         "200":
@@ -3641,7 +3770,7 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "The group is a channel or is encrypted, or the server keeps no history.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "The group is a channel, the group is encrypted, or the `history` setting is disabled.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -3659,7 +3788,7 @@ paths:
         - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 1024, default: 1024 } }
       responses:
         "200":
-          description: A page.
+          description: One page of results.
           content:
             application/json:
               schema:
@@ -3679,7 +3808,9 @@ paths:
       tags: [server]
       operationId: serverAddMembers
       summary: Add several members
-      description: Each user is added as by `PUT .../members/{user}`, but a group gets one event for all. After 429 or 503 some may be members; repeat the call.
+      description: >-
+        The call adds each user in the same way as `PUT .../members/{user}`, but a group produces only one event for all of the users. After a 429 or
+        503, some of the users may already have been added. Retry the call to add the rest.
       security: [{ apiKey: [] }]
       requestBody:
         required: false
@@ -3693,7 +3824,7 @@ paths:
             example: { users: [bob] }
       responses:
         "200":
-          description: The users are members, except those in `notAdded`.
+          description: The users are now members, except for the users listed in `notAdded`.
           content:
             application/json:
               schema:
@@ -3716,9 +3847,8 @@ paths:
     put:
       tags: [server]
       operationId: serverSetMember
-      summary: Add a member, or change a role
-      description: |
-        `OWNER` hands the group over to a member, and makes the previous owner an admin.
+      summary: Add a member, or change a member's role
+      description: Setting `role` to `OWNER` transfers ownership to an existing member, and makes the previous owner an admin.
       security: [{ apiKey: [] }]
       requestBody:
         required: false
@@ -3730,11 +3860,11 @@ paths:
               properties:
                 role: { $ref: "#/components/schemas/Role" }
       responses:
-        "204": { description: "The user is a member with that role." }
+        "204": { description: "The user is a member with the requested role." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such group or user.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "As for `setMember`.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "The causes are the same as for `setMember`.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -3742,17 +3872,17 @@ paths:
     delete:
       tags: [server]
       operationId: serverRemoveMember
-      summary: Remove a member, or the owner
-      description: In a closed group, this ends the member's access to the history.
+      summary: Remove a member or the owner
+      description: A member who is removed from a closed group can no longer read the group's history.
       security: [{ apiKey: [] }]
       parameters:
-        - { name: ban, in: query, description: "Also bans the user, who need not be a member. With 4,096 bans, the call gets 409.", schema: { type: boolean, default: false } }
+        - { name: ban, in: query, description: "Also bans the user from the group. The user does not have to be a member. If the group already has 4,096 bans, the call returns 409.", schema: { type: boolean, default: false } }
       responses:
         "204": { description: "The user is not a member." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "The user owns a channel that has subscribers and no admin.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "The user owns the channel, and the channel has subscribers but no admin.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -3763,11 +3893,11 @@ paths:
     get:
       tags: [server]
       operationId: serverListGroupInvites
-      summary: List invitations
+      summary: List a group's invitations
       security: [{ apiKey: [] }]
       responses:
         "200":
-          description: The unexpired invitations that you may revoke, by expiry.
+          description: The unexpired invitations that you are allowed to revoke, sorted by expiry time.
           content: { application/json: { schema: { $ref: "#/components/schemas/GroupInvites" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
@@ -3790,7 +3920,7 @@ paths:
               properties:
                 ttl:
                   type: string
-                  description: How long the code is valid; above 0 and at most 90 days (`2160h`).
+                  description: How long the code is valid. Must be greater than 0 and at most 90 days (`2160h`).
                   pattern: "^([0-9]+(\\.[0-9]+)?(ms|s|m|h))+$"
                   not: { pattern: "^[0.smh]+$" }
                   format: duration-up-to-2160h
@@ -3825,7 +3955,7 @@ paths:
       summary: Revoke an invitation by its code or its id
       security: [{ apiKey: [] }]
       responses:
-        "204": { description: "The code is not valid." }
+        "204": { description: "The invitation code is no longer valid." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
@@ -3839,11 +3969,11 @@ paths:
     get:
       tags: [server]
       operationId: serverListGroupBans
-      summary: List the banned users
+      summary: List the users who are banned from a group
       security: [{ apiKey: [] }]
       responses:
         "200":
-          description: All bans, by user id.
+          description: All banned users, sorted by id.
           content: { application/json: { schema: { $ref: "#/components/schemas/GroupBans" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
@@ -3859,7 +3989,7 @@ paths:
     delete:
       tags: [server]
       operationId: serverLiftGroupBan
-      summary: Lift a ban
+      summary: Unban a user from a group
       security: [{ apiKey: [] }]
       responses:
         "204": { description: "The user is not banned." }
@@ -3876,7 +4006,7 @@ paths:
     post:
       tags: [server]
       operationId: serverJoinGroup
-      summary: Redeem an invitation for a user
+      summary: Redeem an invitation on behalf of a user
       security: [{ apiKey: [] }]
       requestBody:
         required: true
@@ -3893,9 +4023,9 @@ paths:
         "204": { description: "The user is a member." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "Reason `invite_required` or `banned`.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "The reason is `invite_required` or `banned`.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group or user.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "Reason `too_many_members` or `too_many_groups`.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "The reason is `too_many_members` or `too_many_groups`.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -3907,19 +4037,21 @@ paths:
     get:
       tags: [server]
       operationId: serverReadGroupHistory
-      summary: Read a page of all the history that a group keeps
-      description: It does not matter who is a member, or what members have cleared. Without the setting `history`, pages come from the group's log.
+      summary: Read a page of a group's complete history
+      description: >-
+        The result does not depend on who is a member, and includes messages that members have cleared from their own view. If the `history` setting
+        is disabled, the server reads the pages from the group's log.
       security: [{ apiKey: [] }]
       parameters:
-        - { name: limit, in: query, description: Edits and reactions do not count., schema: { type: integer, minimum: 1, maximum: 256, default: 50 } }
-        - { name: before, in: query, description: A cursor., schema: { type: string } }
-        - { name: after, in: query, description: A cursor., schema: { type: string } }
+        - { name: limit, in: query, description: The maximum number of messages in the page. Edits and reactions do not count towards this limit., schema: { type: integer, minimum: 1, maximum: 256, default: 50 } }
+        - { name: before, in: query, description: The `before` cursor from another page. Returns older messages., schema: { type: string } }
+        - { name: after, in: query, description: The `after` cursor from another page. Returns newer messages., schema: { type: string } }
         - { name: around, in: query, schema: { $ref: "#/components/schemas/MessageId" } }
       responses:
         "200": { $ref: "#/components/responses/HistoryPage" }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "404": { description: "There is no such group, or no message with the id in `around`.", $ref: "#/components/responses/NotFound" }
+        "404": { description: "There is no such group, or no message has the id given in `around`.", $ref: "#/components/responses/NotFound" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -3937,7 +4069,7 @@ paths:
         - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 256, default: 100 } }
       responses:
         "200":
-          description: A page.
+          description: One page of results.
           content:
             application/json:
               schema:
@@ -3960,13 +4092,13 @@ paths:
     get:
       tags: [server]
       operationId: serverGroupReceipts
-      summary: List who received and read any message
+      summary: List the members who have received and read a message
       security: [{ apiKey: [] }]
       parameters:
         - { name: order, in: query, required: true, schema: { type: string, pattern: "^0*[1-9][0-9]*$", format: uint64 } }
       responses:
         "200":
-          description: Current members but the sender.
+          description: The lists include only current members, other than the sender.
           content:
             application/json:
               schema:
@@ -3977,7 +4109,7 @@ paths:
                   read: { type: array, items: { $ref: "#/components/schemas/UserId" } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "404": { description: "There is no such group, it is a channel, or the order is not a stored message.", $ref: "#/components/responses/NotFound" }
+        "404": { description: "The group does not exist, the group is a channel, or `order` does not identify a stored message.", $ref: "#/components/responses/NotFound" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -3986,37 +4118,37 @@ paths:
     get:
       tags: [node]
       operationId: connect
-      summary: The WebSocket
-      description: |
-        RFC 6455; docs/protocol.md has the rest. A bad token does not fail the upgrade: the
-        connection is closed with 4101.
+      summary: Open a WebSocket
+      description: >-
+        Upgrades the connection to a WebSocket (RFC 6455). docs/protocol.md describes the protocol. The upgrade succeeds even if the token is invalid.
+        The server then closes the connection with the close code 4101.
       security:
         - token: []
         - {}
       parameters:
         - name: Sec-WebSocket-Protocol
           in: header
-          description: "`rookery.v1.json` or `rookery.v1.protobuf`; JSON if none is offered."
+          description: "The subprotocol: `rookery.v1.json` or `rookery.v1.protobuf`. If the client offers no subprotocol, the server uses JSON."
           schema: { type: string, pattern: "^[ ,\\t]*$|(^|[ ,\\t])rookery\\.v1\\.(json|protobuf)([ ,\\t]|$)" }
       responses:
         "101": { description: "The connection is now a WebSocket." }
-        "400": { description: "Only other subprotocols are offered, or the handshake is broken.", $ref: "#/components/responses/InvalidArgument" }
+        "400": { description: "The client offered only unsupported subprotocols, or the handshake is malformed.", $ref: "#/components/responses/InvalidArgument" }
         "426": { $ref: "#/components/responses/UpgradeRequired" }
-        "429": { description: Too many unauthenticated connections from this address., $ref: "#/components/responses/RateLimited" }
-        "503": { description: "The node is full or shutting down.", $ref: "#/components/responses/Unavailable" }
+        "429": { description: This address has too many unauthenticated connections., $ref: "#/components/responses/RateLimited" }
+        "503": { description: "The node is at capacity, or is shutting down.", $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
 
   /v1/ice:
     get:
       tags: [node]
       operationId: listIceServers
-      summary: STUN and TURN servers for a call
-      description: |
-        Pass the answer to `RTCPeerConnection`. Ask before each call, because TURN credentials
-        expire, by default after an hour.
+      summary: List the STUN and TURN servers for a voice or video call
+      description: >-
+        Pass the response to `RTCPeerConnection`. Request the list again before each voice or video call, because TURN credentials expire. By default,
+        they expire after one hour.
       responses:
         "200":
-          description: The servers. The list is empty unless the operator has set `ice-servers`.
+          description: The STUN and TURN servers. The list is empty unless the operator has set `ice-servers`.
           content:
             application/json:
               schema:
@@ -4030,8 +4162,8 @@ paths:
                       required: [urls]
                       properties:
                         urls: { type: array, minItems: 1, items: { type: string, pattern: "^(stun|turn)s?:" } }
-                        username: { type: string, description: For TURN servers only. }
-                        credential: { type: string, description: For TURN servers only. }
+                        username: { type: string, description: Present only for TURN servers. }
+                        credential: { type: string, description: Present only for TURN servers. }
               example: { iceServers: [{ urls: ["stun:turn.example.org"] }] }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "429": { $ref: "#/components/responses/RateLimited" }
@@ -4042,11 +4174,11 @@ paths:
     get:
       tags: [node]
       operationId: listNodes
-      summary: Where to connect
+      summary: List the nodes that a client can connect to
       security: []
       responses:
         "200":
-          description: The nodes, best first.
+          description: The nodes, in order of preference.
           content:
             application/json:
               schema:
@@ -4070,7 +4202,9 @@ paths:
       tags: [node]
       operationId: healthz
       summary: Liveness probe
-      description: It fails with `unavailable` while a step of an actor does not end. A stalled disk does not make it fail.
+      description: >-
+        The probe fails with `unavailable` while an actor is stuck. An actor is the component that processes the requests of one user or group. A
+        stalled disk does not make the probe fail.
       security: []
       responses:
         "200": { $ref: "#/components/responses/Status" }
@@ -4092,11 +4226,11 @@ paths:
       tags: [node]
       operationId: servingz
       summary: Probe for load balancers
-      description: Unlike `/readyz`, it stays 200 while only some shards have no leader.
+      description: Unlike `/readyz`, this probe still returns 200 when some shards, but not all, have no leader.
       security: []
       responses:
         "200": { $ref: "#/components/responses/Status" }
-        "503": { description: "Send clients to another node.", $ref: "#/components/responses/Unavailable" }
+        "503": { description: "The load balancer should send clients to another node.", $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
 
 components:
@@ -4104,25 +4238,27 @@ components:
     apiKey:
       type: http
       scheme: bearer
-      description: From `rookery ctl api-key create`. It opens the calls under /v1/server, and no others.
+      description: An API key from `rookery ctl api-key create`. It is valid only for the calls under `/v1/server`.
     token:
       type: http
       scheme: bearer
       bearerFormat: JWT
-      description: Valid for 24 hours by default, and only while its device is linked.
+      description: A device's token. It is valid for 24 hours by default, and only while the device is linked.
     link:
       type: apiKey
       in: query
       name: signature
-      description: Part of the URL that `createMediaLink` returns. Use that URL as it is.
+      description: The signature in the URL that `createMediaLink` returns. Use that URL unchanged.
 
   parameters:
     RemoveMedia:
       name: media
       in: query
-      description: Also deletes the message's files that its author has uploaded. The call gets 409 if the server no longer knows them.
+      description: >-
+        Also deletes the files that the message refers to, if the message's author uploaded them. The call returns 409 if the server no longer knows
+        which files these are.
       schema: { type: boolean, default: false }
-    Uploader: { name: user, in: query, required: true, description: Whose uploads these are., schema: { $ref: "#/components/schemas/UserId" } }
+    Uploader: { name: user, in: query, required: true, description: The user who owns the uploads., schema: { $ref: "#/components/schemas/UserId" } }
     MediaPath:
       name: id
       in: path
@@ -4137,7 +4273,9 @@ components:
       name: id
       in: path
       required: true
-      description: "A user id; your own, except for GET. Write the ids `.` and `..` with `%2E`. Browsers undo that escape, so use the prefix form `user:..` there, which works for any id."
+      description: >-
+        A user id. Except in a GET request, it must be your own id. In the ids `.` and `..`, escape each dot as `%2E`. Browsers undo that escaping, so
+        in a browser add the prefix `user:` instead, as in `user:..`. The prefix works with any id.
       schema: { $ref: "#/components/schemas/UserId" }
     GroupPath:
       name: group
@@ -4147,7 +4285,7 @@ components:
 
   responses:
     Conversations:
-      description: A page.
+      description: One page of results.
       content:
         application/json:
           schema:
@@ -4163,27 +4301,29 @@ components:
                   properties:
                     conversation: { $ref: "#/components/schemas/Conversation" }
                     time: { type: string, format: uint64, description: The time of the last message. }
-                    order: { type: string, format: uint64, description: "Reading up to it makes `unread` 0." }
-                    readUpTo: { type: string, format: uint64, description: "How far the user has read. Absent if that is 0." }
+                    order: { type: string, format: uint64, description: "Mark the conversation as read up to this `order` to reset `unread` to 0." }
+                    readUpTo: { type: string, format: uint64, description: "The `order` up to which the user has read. Absent if the value is 0." }
                     unread: { type: integer, minimum: 0 }
                     muted: { type: boolean }
-                    mutedUntil: { type: string, format: date-time, description: Absent if the mute has no end. }
-                    accepted: { type: boolean, description: The user has read or written in this direct conversation. }
-                    last: { $ref: "#/components/schemas/HistoryFrame", description: "With history, the newest message, with its edit applied." }
-                    name: { type: string, description: "With `details`, the name of the user or group." }
-                    picture: { type: string, description: "With `details`, the user's picture or the group's icon." }
+                    mutedUntil: { type: string, format: date-time, description: When the mute expires. Absent if the mute never expires. }
+                    accepted: { type: boolean, description: True if the user has read or sent a message in this direct chat. }
+                    last: { $ref: "#/components/schemas/HistoryFrame", description: "The newest message, with its edit applied. Present only if history is enabled." }
+                    name: { type: string, description: "The name of the user or group. Present only if you set `details`." }
+                    picture: { type: string, description: "The user's picture or the group's icon. Present only if you set `details`." }
                     data: { $ref: "#/components/schemas/Data" }
                     receipt: { $ref: "#/components/schemas/ListedReceipt" }
-              next: { type: string, description: The `after` of the next page. }
+              next: { type: string, description: Pass this value as `after` to get the next page. }
               end: { type: boolean }
-              unreadTotal: { type: integer, minimum: 0, description: "The sum of `unread` over all conversations, muted ones too. With over 256 conversations, a later page's sum may be 10 seconds old." }
+              unreadTotal: { type: integer, minimum: 0, description: "The sum of `unread` over all conversations, including muted conversations. If the user has more than 256 conversations, the sum on later pages can be up to 10 seconds out of date." }
     Export:
-      description: A zip file. After a failure halfway, the response breaks off.
+      description: A zip file. If the export fails partway through, the server aborts the response.
       headers:
         Content-Disposition: { $ref: "#/components/headers/ContentDisposition" }
       content: { application/zip: {} }
     HistoryPage:
-      description: Oldest first. A message's edit and reactions follow it. A page with a cursor may be short or empty.
+      description: >-
+        One page of messages, oldest first. Each message is followed by its edit and its reactions. A page can be short or empty and still have a
+        cursor to more messages.
       content:
         application/json:
           schema:
@@ -4191,8 +4331,8 @@ components:
             required: [messages]
             properties:
               messages: { type: array, items: { $ref: "#/components/schemas/HistoryFrame" } }
-              before: { type: string, description: "The cursor to older messages, if there are any." }
-              after: { type: string, description: "The cursor to newer messages, if there are any." }
+              before: { type: string, description: "The cursor for older messages. Absent if there are no older messages." }
+              after: { type: string, description: "The cursor for newer messages. Absent if there are no newer messages." }
     Status:
       description: OK.
       content:
@@ -4202,23 +4342,25 @@ components:
       description: An error.
       content: { application/problem+json: { schema: { $ref: "#/components/schemas/Problem" } } }
     InvalidArgument:
-      description: The request is invalid; `detail` names the field at fault.
+      description: The request is invalid. `detail` identifies the invalid field.
       content:
         application/problem+json:
           schema: { $ref: "#/components/schemas/Problem", properties: { status: { const: 400 }, code: { const: invalid_argument } } }
     Unauthenticated:
-      description: The token is missing, wrong or expired (`token_expired`), its device is unlinked (`device_unlinked`), or the account is banned (`banned`).
+      description: >-
+        Authentication failed. The token is missing, invalid or expired (reason `token_expired`), the device is unlinked (`device_unlinked`), or the
+        account is banned (`banned`).
       headers: { WWW-Authenticate: { $ref: "#/components/headers/WWWAuthenticate" } }
       content:
         application/problem+json:
           schema: { $ref: "#/components/schemas/Problem", properties: { status: { const: 401 }, code: { const: unauthenticated } } }
     PermissionDenied:
-      description: The caller may not do this.
+      description: The caller is not allowed to perform this action.
       content:
         application/problem+json:
           schema: { $ref: "#/components/schemas/Problem", properties: { status: { const: 403 }, code: { const: permission_denied } } }
     NotFound:
-      description: There is no such user, or none that you may see.
+      description: The user does not exist, or you are not allowed to see the user.
       content:
         application/problem+json:
           schema: { $ref: "#/components/schemas/Problem", properties: { status: { const: 404 }, code: { const: not_found } } }
@@ -4233,24 +4375,24 @@ components:
         application/problem+json:
           schema: { $ref: "#/components/schemas/Problem", properties: { status: { const: 413 }, code: { const: payload_too_large } } }
     WrongTusVersion:
-      description: "`Tus-Resumable` is missing or names another version."
+      description: The `Tus-Resumable` header is missing, or specifies an unsupported version.
       headers: { Tus-Version: { $ref: "#/components/headers/TusVersion" } }
       content:
         application/problem+json:
           schema: { $ref: "#/components/schemas/Problem", properties: { status: { const: 412 }, code: { const: failed_precondition } } }
     UnsupportedMediaType:
-      description: The body is not `application/offset+octet-stream`.
+      description: The body's content type is not `application/offset+octet-stream`.
       content:
         application/problem+json:
           schema: { $ref: "#/components/schemas/Problem", properties: { status: { const: 415 }, code: { const: invalid_argument } } }
     RangeNotSatisfiable:
-      description: The range is malformed, or outside the file.
+      description: The requested range is malformed, or lies outside the file.
       headers: { Content-Range: { $ref: "#/components/headers/ContentRange" } }
       content:
         application/problem+json:
           schema: { $ref: "#/components/schemas/Problem", properties: { status: { const: 416 }, code: { const: invalid_argument } } }
     UpgradeRequired:
-      description: The request is not a WebSocket upgrade of version 13.
+      description: The request is not an upgrade to WebSocket version 13.
       headers:
         Upgrade:
           required: true
@@ -4262,25 +4404,27 @@ components:
         application/problem+json:
           schema: { $ref: "#/components/schemas/Problem", properties: { status: { const: 426 }, code: { const: invalid_argument } } }
     Locked:
-      description: Retry later, and keep the upload. It stands for a 429 or 503, after which tus clients would not resume.
+      description: >-
+        The failure is temporary. Keep the upload, and retry later. The server returns this status instead of 429 or 503, because tus clients do not
+        resume an upload after those statuses.
       headers: { Retry-After: { $ref: "#/components/headers/RetryAfter" } }
       content:
         application/problem+json:
           schema: { $ref: "#/components/schemas/Problem", properties: { status: { const: 423 }, code: { enum: [rate_limited, unavailable] } } }
     RateLimited:
-      description: Too many requests; retry after `retryAfterMs`.
+      description: The rate limit is exceeded. Retry after `retryAfterMs` milliseconds.
       headers: { Retry-After: { $ref: "#/components/headers/RetryAfter" } }
       content:
         application/problem+json:
           schema: { $ref: "#/components/schemas/Problem", properties: { status: { const: 429 }, code: { const: rate_limited } } }
     Unavailable:
-      description: "Retry later. With reason `outcome_unknown`, the request may have taken effect."
+      description: The server is temporarily unavailable, so retry later. If the reason is `outcome_unknown`, the request may already have taken effect.
       headers: { Retry-After: { $ref: "#/components/headers/RetryAfter" } }
       content:
         application/problem+json:
           schema: { $ref: "#/components/schemas/Problem", properties: { status: { const: 503 }, code: { const: unavailable } } }
     MailboxFull:
-      description: The mailbox is full; retry after `retryAfterMs`, in order.
+      description: The mailbox is full. Wait `retryAfterMs` milliseconds, and then resend the messages in their original order.
       headers: { Retry-After: { $ref: "#/components/headers/RetryAfter" } }
       content:
         application/problem+json:
@@ -4288,30 +4432,30 @@ components:
 
   headers:
     RetryAfter:
-      description: Seconds.
+      description: The number of seconds to wait before retrying.
       required: true
       schema: { type: integer, minimum: 1 }
     WWWAuthenticate:
-      description: The Bearer challenge.
+      description: The challenge for Bearer authentication.
       required: true
       schema: { type: string, pattern: "^Bearer " }
-    Location: { description: "The path of what was created. Behind a path prefix it may be relative to the request's URL.", required: true, schema: { type: string, pattern: "(^|/v1/(server/)?)(media|uploads)/" } }
-    ETag: { description: "The file's SHA-256, in quotes.", required: true, schema: { type: string, pattern: '^"[0-9a-f]{64}"$' } }
-    CacheControl: { description: "`public` with `s-maxage=0` for a link. With a token, `private`, and `no-store` if requested.", required: true, schema: { type: string, pattern: "(immutable|no-store)$" } }
-    AccelExpires: { description: "Makes nginx revalidate a link.", schema: { type: string, enum: ["@1"] } }
-    ContentDisposition: { description: "`inline` for raster images, audio and video; with the file's name.", required: true, schema: { type: string } }
+    Location: { description: "The path of the new resource. If the server runs behind a path prefix, the path can be relative to the request's URL.", required: true, schema: { type: string, pattern: "(^|/v1/(server/)?)(media|uploads)/" } }
+    ETag: { description: "The file's SHA-256 hash, in double quotes.", required: true, schema: { type: string, pattern: '^"[0-9a-f]{64}"$' } }
+    CacheControl: { description: "For a signed link, the header has `public` and `s-maxage=0`. For a request with a token, the header has `private`, and also `no-store` if the request asked for `no-store`.", required: true, schema: { type: string, pattern: "(immutable|no-store)$" } }
+    AccelExpires: { description: "Makes nginx revalidate its cached response to a signed link.", schema: { type: string, enum: ["@1"] } }
+    ContentDisposition: { description: "Includes the file's name. The disposition is `inline` for raster images, audio and video.", required: true, schema: { type: string } }
     ContentSecurityPolicy: { required: true, schema: { type: string, pattern: sandbox } }
     AcceptRanges: { required: true, schema: { type: string, enum: [bytes] } }
     ContentRange: { schema: { type: string, pattern: "^bytes " } }
     TusVersion: { required: true, schema: { type: string, enum: ["1.0.0"] } }
-    UploadOffset: { description: How many bytes are synced., required: true, schema: { type: integer, minimum: 0 } }
-    UploadExpires: { description: "When the upload is deleted unless it changes, as an HTTP date.", required: true, schema: { type: string } }
-    RookeryMediaId: { description: Present once the file is synced on a majority of its nodes., schema: { $ref: "#/components/schemas/MediaId" } }
+    UploadOffset: { description: The number of bytes that are synced to disk., required: true, schema: { type: integer, minimum: 0 } }
+    UploadExpires: { description: "When the upload expires if it is not changed again, as an HTTP date.", required: true, schema: { type: string } }
+    RookeryMediaId: { description: The file's media id. Present once the file is synced to disk on a majority of the nodes that store it., schema: { $ref: "#/components/schemas/MediaId" } }
 
   schemas:
     UserId:
       type: string
-      description: 1 to 64 of `A-Z a-z 0-9 + - _ . @`, not beginning with `g_`.
+      description: A user id consists of 1 to 64 characters from the set `A-Z a-z 0-9 + - _ . @`. It must not begin with `g_`.
       pattern: "^([A-Za-fh-z0-9+_.@-][A-Za-z0-9+_.@-]{0,63}|g([A-Za-z0-9+.@-][A-Za-z0-9+_.@-]{0,62})?)$"
       examples: ["+4915112345678", alice]
     DeviceId: { type: integer, format: int64, minimum: 1, maximum: 4294967295 }
@@ -4320,7 +4464,9 @@ components:
       type: string
       format: uuid
       pattern: "^[0-9A-Fa-f]{8}-[0-9A-Fa-f]{4}-[0-9A-Fa-f]{4}-[0-9A-Fa-f]{4}-[0-9A-Fa-f]{12}$"
-      description: Generated by the client (version 7 advised), never all zeroes. Accepted in either case, returned in lower case.
+      description: >-
+        A UUID that the client generates. Version 7 is recommended. The id must not be all zeroes. The server accepts upper and lower case, and
+        returns lower case.
     Number64:
       type: string
       pattern: "^(0|[1-9][0-9]{0,19})$"
@@ -4328,38 +4474,42 @@ components:
       description: An unsigned 64-bit integer.
     Duration:
       type: string
-      description: A number with the unit ms, s, m or h.
+      description: A number followed by one of the units `ms`, `s`, `m` and `h`.
       pattern: "^(0|([0-9]+(\\.[0-9]+)?(ms|s|m|h))+)$"
       examples: [30s, 0.5s, 1m]
     Seq:
-      description: A seq of the mailbox, from 1.
+      description: A sequence number, such as the `seq` of a mailbox entry. Sequence numbers start at 1.
       oneOf:
         - { type: string, pattern: "^[1-9][0-9]{0,19}$", format: uint64 }
         - { type: integer, minimum: 1, maximum: 18446744073709551615 }
     Name: { type: string, maxLength: 128, format: max-128-bytes }
     NewPassword: { type: string, minLength: 2, maxLength: 256, format: 8-to-256-bytes }
     Password: { type: string, minLength: 1, maxLength: 256, format: max-256-bytes }
-    IssuerToken: { type: string, minLength: 1, maxLength: 16384, format: max-16384-bytes, description: A token of the external identity provider. }
+    IssuerToken: { type: string, minLength: 1, maxLength: 16384, format: max-16384-bytes, description: A token from the external identity provider. }
     Bytes:
       type: string
       contentEncoding: base64
       pattern: "^([A-Za-z0-9+/]{4})*([A-Za-z0-9+/]{2}(==)?|[A-Za-z0-9+/]{3}=?)?$|^([A-Za-z0-9_-]{4})*([A-Za-z0-9_-]{2}(==)?|[A-Za-z0-9_-]{3}=?)?$"
-      description: Base64. Returned in the standard alphabet with padding; the URL alphabet and missing padding are accepted.
+      description: >-
+        Base64-encoded bytes. The server returns the standard alphabet with padding. It also accepts the URL-safe alphabet, and values without
+        padding.
     Prekey:
       type: object
       additionalProperties: false
-      description: "`key` has 1 byte to 2 KiB, and `signature` at most 2 KiB."
+      description: "`key` must be between 1 byte and 2 KiB. `signature` can be at most 2 KiB."
       required: [kind, id, key]
       properties:
         kind: { type: string, format: 1-to-64-bytes }
         id: { type: string, format: 1-to-64-bytes }
         key: { type: string, contentEncoding: base64, minLength: 1, allOf: [{ $ref: "#/components/schemas/Bytes" }] }
         signature: { $ref: "#/components/schemas/Bytes" }
-        lastResort: { type: boolean, description: The key is handed out whenever no one-time key of its kind is. }
+        lastResort: { type: boolean, description: Marks a last-resort key. The server hands out this key whenever it cannot hand out a one-time key of the same kind. }
     ReportedMessages:
       type: array
       maxItems: 20
-      description: The reporter's copies, decrypted if the chat is encrypted. The payloads have at most 64 KiB in all.
+      description: >-
+        The reporter's copies of the reported messages. If the chat is encrypted, the copies are decrypted. The payloads can be at most 64 KiB in
+        total.
       items:
         type: object
         additionalProperties: false
@@ -4381,7 +4531,7 @@ components:
         conversation: { $ref: "#/components/schemas/Conversation" }
         messages:
           type: array
-          description: The reporter's copies, decrypted if the chat is encrypted.
+          description: The reporter's copies of the reported messages. If the chat is encrypted, the copies are decrypted.
           maxItems: 20
           items:
             title: ReportedMessage
@@ -4391,15 +4541,15 @@ components:
               id: { $ref: "#/components/schemas/MessageId" }
               kind: { $ref: "#/components/schemas/Kind" }
               payload: { $ref: "#/components/schemas/Bytes" }
-              matches: { type: boolean, x-tristate: true, description: "Whether the reported user wrote this, by the server's copy at the time of the report. It is absent if the server had no plaintext." }
-        notice: { type: string, description: "Says that the messages come from the reporter, and are not proof." }
+              matches: { type: boolean, x-tristate: true, description: "True if the server's own copy confirmed, at the time of the report, that the reported user wrote this message. Absent if the server had no plaintext copy." }
+        notice: { type: string, description: "A notice that the messages were supplied by the reporter, and are not proof." }
     PrekeyCounts:
       type: object
       required: [counts]
       properties:
         counts:
           type: object
-          description: One-time keys by kind. A kind of which the device has no key at all is absent.
+          description: The number of one-time keys of each kind. A kind is omitted if the device has no key of that kind at all.
           additionalProperties: { type: integer, minimum: 0 }
     DeviceKeyList:
       type: object
@@ -4407,15 +4557,17 @@ components:
       properties:
         onceHadKeys:
           type: array
-          description: Only from `POST /v1/identities`. The users who have ever had a device with keys.
+          description: The users who have ever had a device with keys. Returned only by `POST /v1/identities`.
           items: { $ref: "#/components/schemas/UserId" }
         hadKeys:
           type: array
-          description: Only from `POST /v1/identities`. The users who have no device now, and once had one with keys.
+          description: The users who currently have no device, but previously had a device with keys. Returned only by `POST /v1/identities`.
           items: { $ref: "#/components/schemas/UserId" }
         hidden:
           type: array
-          description: Only from `POST /v1/identities`. The users whose keys the server's rules hide from the caller. They are in the other two lists too.
+          description: >-
+            The users whose keys are hidden from the caller by the server's rules. These users are also listed in `onceHadKeys` and `hadKeys`.
+            Returned only by `POST /v1/identities`.
           items: { $ref: "#/components/schemas/UserId" }
         devices:
           type: array
@@ -4429,12 +4581,12 @@ components:
               identity: { $ref: "#/components/schemas/Bytes" }
               registrationId: { type: integer, minimum: 1 }
               certificate: { $ref: "#/components/schemas/Bytes" }
-              prekeys: { type: array, maxItems: 8, items: { $ref: "#/components/schemas/Prekey" }, description: Only in the answer to a claim. }
+              prekeys: { type: array, maxItems: 8, items: { $ref: "#/components/schemas/Prekey" }, description: Returned only by the calls that claim prekeys. }
     Kind:
       type: string
       enum: [TEXT, IMAGE, VIDEO, AUDIO, DOCUMENT, LOCATION, CONTACT, STATUS, ENCRYPTED, CONTROL, CUSTOM]
     Conversation:
-      description: The other party, from the reader's side.
+      description: "Identifies a conversation: either the other user in a direct chat, or a group."
       oneOf:
         - type: object
           additionalProperties: false
@@ -4455,7 +4607,7 @@ components:
       required: [user]
       properties:
         user: { $ref: "#/components/schemas/UserId" }
-        device: { $ref: "#/components/schemas/DeviceId", description: "Omitted for device 0, which is the server API." }
+        device: { $ref: "#/components/schemas/DeviceId", description: "Omitted if the message was sent through the server API (device 0)." }
     Account:
       type: object
       required: [user, name, createdAt, banned]
@@ -4464,7 +4616,7 @@ components:
         name: { type: string }
         createdAt: { type: string, format: date-time }
         banned: { type: boolean }
-        bannedUntil: { type: string, format: date-time, description: Only if the ban ends by itself. }
+        bannedUntil: { type: string, format: date-time, description: When the ban expires. Present only for a temporary ban. }
     AccountDetails:
       type: object
       required: [user, name, createdAt, banned, hasPassword, devices, mailboxEntries, mailboxBytes, groups, blocks]
@@ -4477,7 +4629,7 @@ components:
         data: { $ref: "#/components/schemas/Data" }
         createdAt: { type: string, format: date-time }
         banned: { type: boolean }
-        bannedUntil: { type: string, format: date-time, description: Only if the ban ends by itself. }
+        bannedUntil: { type: string, format: date-time, description: When the ban expires. Present only for a temporary ban. }
         hasPassword: { type: boolean }
         mailboxEntries: { type: integer }
         mailboxBytes: { $ref: "#/components/schemas/Number64" }
@@ -4495,7 +4647,7 @@ components:
               linkedAt: { type: string, format: date-time }
               lastSeen: { type: string, format: date-time }
               online: { type: boolean }
-              waiting: { type: integer, description: Entries that it has not acked. }
+              waiting: { type: integer, description: The number of entries that the device has not acked. }
     Token:
       type: object
       required: [user, device, token, expiresAt]
@@ -4504,8 +4656,8 @@ components:
         device: { $ref: "#/components/schemas/DeviceId" }
         token: { type: string }
         expiresAt: { type: string, format: date-time }
-        refreshToken: { type: string, description: "Given once: at login, or at the first renewal by password or issuer token of a device that has none." }
-        serverId: { type: string, description: "Names this server, also after a restore. Pass it on to the client." }
+        refreshToken: { type: string, description: "Returned only once, at login. A device without a refresh token gets one the first time that it renews its token with a password or an issuer token." }
+        serverId: { type: string, description: "Identifies this server, and stays the same after a restore. A backend should pass the value on to the client." }
     Privacy:
       type: object
       additionalProperties: false
@@ -4513,15 +4665,17 @@ components:
         lastSeen:
           type: string
           enum: [EVERYONE, CONTACTS, NOBODY]
-          description: Who can see your presence and last-seen time. Contacts are the users on your contact list, and those with whom you have exchanged messages in both directions.
+          description: >-
+            Who can see your presence and last-seen time. `CONTACTS` means the users on your contact list, and users with whom you have exchanged
+            messages in both directions.
         groups:
           type: string
           enum: [EVERYONE, CONTACTS, NOBODY]
-          description: Who may add you to a group or channel. Others get the reason `privacy`.
+          description: Who may add you to a group or channel. Anyone else who tries gets an error with the reason `privacy`.
         readReceipts:
           type: string
           enum: [EVERYONE, NOBODY]
-          description: Who learns that you have read their direct messages or viewed their status posts. Groups are not affected.
+          description: Who is told that you have read their direct messages or viewed their status posts. This setting does not affect groups.
     Profile:
       type: object
       required: [user]
@@ -4535,7 +4689,7 @@ components:
         online: { type: boolean }
         lastSeen: { type: string, format: date-time }
         privacy: { $ref: "#/components/schemas/Privacy" }
-        firstDevice: { type: integer, minimum: 2, description: "Set by `GET /v1/users/{id}` if the name has had an earlier owner. Messages from lower device ids are not this account's." }
+        firstDevice: { type: integer, minimum: 2, description: "The id of this account's first device. Returned by `GET /v1/users/{id}` if an earlier account had the same user id. Messages from lower device ids were sent by an earlier account." }
     Send:
       type: object
       additionalProperties: false
@@ -4544,10 +4698,12 @@ components:
         id: { $ref: "#/components/schemas/MessageId" }
         to: { $ref: "#/components/schemas/Conversation" }
         kind: { $ref: "#/components/schemas/Kind", default: TEXT }
-        payload: { $ref: "#/components/schemas/Bytes", description: Opaque; at most 64 KiB before base64. }
+        payload: { $ref: "#/components/schemas/Bytes", description: "Opaque data, at most 64 KiB before base64 encoding." }
         payloads:
           type: array
-          description: One payload per device instead of `payload`, 256 KiB in all. Must name exactly the recipient's devices and your other devices. Not for groups.
+          description: >-
+            A separate payload for each device, as an alternative to `payload`. The list must contain exactly the recipient's devices and your other
+            devices. The payloads can be at most 256 KiB in total. Not supported in groups.
           items:
             type: object
             additionalProperties: false
@@ -4559,11 +4715,11 @@ components:
         replyTo: { $ref: "#/components/schemas/MessageId" }
         media: { $ref: "#/components/schemas/SendMedia" }
         mentions: { $ref: "#/components/schemas/Mentions" }
-        ttl: { type: string, pattern: "^(0|[1-9][0-9]{0,10})(\\.[0-9]{1,9})?s$", not: { pattern: "^0(\\.0+)?s$" }, description: "How long it may wait, such as `3600s`; capped by the server's time to live." }
+        ttl: { type: string, pattern: "^(0|[1-9][0-9]{0,10})(\\.[0-9]{1,9})?s$", not: { pattern: "^0(\\.0+)?s$" }, description: "How long the message may stay queued, such as `3600s`. The value is capped at the server's `time-to-live` setting." }
         push: { type: string, enum: [NONE, NORMAL, URGENT] }
         epoch: { $ref: "#/components/schemas/SendEpoch" }
         timer: { $ref: "#/components/schemas/SendTimer" }
-        knownDevice: { $ref: "#/components/schemas/DeviceId", description: "A device that the recipient has or had. If the name has a later owner, the send gets 404. Not for groups." }
+        knownDevice: { $ref: "#/components/schemas/DeviceId", description: "The id of a current or former device of the recipient. If the user id now belongs to a newer account, the send fails with 404. Not supported in groups." }
     Sent:
       type: object
       required: [id, conversation, order, time]
@@ -4572,10 +4728,10 @@ components:
         conversation: { $ref: "#/components/schemas/Conversation" }
         order: { $ref: "#/components/schemas/Number64" }
         time: { $ref: "#/components/schemas/Number64" }
-        duplicate: { type: boolean, description: True if the id was accepted earlier. }
-        payload: { description: "What the recipients get, if the before-send hook rewrote it.", $ref: "#/components/schemas/Bytes" }
+        duplicate: { type: boolean, description: True if the server had already accepted a message with this id. }
+        payload: { description: "The payload that the recipients get. Present only if the before-send hook changed the payload.", $ref: "#/components/schemas/Bytes" }
     Frame:
-      description: A server frame of the WebSocket, by its name.
+      description: A frame that the server sends on the WebSocket. The object has one field, which is named after the type of the frame.
       oneOf:
         - type: object
           required: [deliver]
@@ -4609,7 +4765,7 @@ components:
               required: [from]
               properties: { from: { $ref: "#/components/schemas/Device" }, bytes: { $ref: "#/components/schemas/Bytes" } }
     HistoryFrame:
-      description: An entry of a history or of a group's log, as a server frame without `seq`.
+      description: An entry in a conversation's history or in a group's log. It has the form of a server frame, but has no `seq`.
       oneOf:
         - type: object
           required: [deliver]
@@ -4632,7 +4788,7 @@ components:
         time: { $ref: "#/components/schemas/Number64" }
         kind: { $ref: "#/components/schemas/Kind" }
         replyTo: { $ref: "#/components/schemas/MessageId" }
-        removedBy: { type: string, description: "In a `delete` that the server has made: the user who removed the message, or `*` for the backend." }
+        removedBy: { type: string, description: "The user who removed the message, or `*` if the backend removed it. Present only in a `delete` that the server generated." }
         mentions: { $ref: "#/components/schemas/Mentions" }
         lifetime: { $ref: "#/components/schemas/Lifetime" }
         payload: { $ref: "#/components/schemas/Bytes" }
@@ -4649,27 +4805,29 @@ components:
         time: { $ref: "#/components/schemas/Number64" }
         kind: { $ref: "#/components/schemas/Kind" }
         replyTo: { $ref: "#/components/schemas/MessageId" }
-        removedBy: { type: string, description: "In a `delete` that the server has made: the user who removed the message, or `*` for the backend." }
-        expires: { $ref: "#/components/schemas/Number64", description: "In a mailbox: the end of the sender's `ttl`, in the form of `time`." }
-        firstDevice: { type: integer, minimum: 2, description: "In a direct message from device 0, if the sender's name has had an earlier owner: this owner's first device." }
+        removedBy: { type: string, description: "The user who removed the message, or `*` if the backend removed it. Present only in a `delete` that the server generated." }
+        expires: { $ref: "#/components/schemas/Number64", description: "When the sender's `ttl` expires, in the same format as `time`. Present only for a message in a mailbox." }
+        firstDevice: { type: integer, minimum: 2, description: "The id of the first device of the sender's account. Present only in a direct message from device 0, and only if an earlier account had the same user id." }
         lifetime: { $ref: "#/components/schemas/Lifetime" }
-        mentions: { type: array, maxItems: 64, items: { type: string }, description: "User ids, or `*key` if the message has passed the hook or the rules only as a key, or `*restricted` if it is encrypted and its sender may only react and delete." }
-        payload: { $ref: "#/components/schemas/Bytes", description: "This device's own payload, if the sender gave one per device." }
+        mentions: { type: array, maxItems: 64, items: { type: string }, description: "The ids of the mentioned users, or a marker that the server adds. The marker `*key` means that the message bypassed the before-send hook or the server's rules because it was sent as an encryption key. The marker `*restricted` means that the message is encrypted, and that its sender is allowed only to react and delete." }
+        payload: { $ref: "#/components/schemas/Bytes", description: "The payload. If the sender provided a separate payload for each device, this is the payload for this device." }
     Receipt:
       type: object
       required: [seq, conversation, by]
-      description: Watermarks of order; 0 if omitted. They never decrease.
+      description: >-
+        `deliveredUpTo` and `readUpTo` give the `order` up to which messages were delivered and read. These values never decrease. An omitted value
+        means 0.
       properties:
         seq: { $ref: "#/components/schemas/Number64" }
         conversation: { $ref: "#/components/schemas/Conversation" }
         by:
-          description: A user, or the id of a group for all of its other members.
+          description: The user who received or read the messages. A group id stands for all other members of that group.
           oneOf: [{ $ref: "#/components/schemas/UserId" }, { $ref: "#/components/schemas/GroupId" }]
         deliveredUpTo: { $ref: "#/components/schemas/Number64" }
         readUpTo: { $ref: "#/components/schemas/Number64" }
         undelivered:
           type: array
-          description: Ranges of order, both ends included, that expired before any device acked them.
+          description: The messages that expired before any device acked them, as inclusive ranges of `order`.
           items:
             type: object
             properties:
@@ -4678,7 +4836,7 @@ components:
     ListedReceipt:
       type: object
       required: [deliveredUpTo, readUpTo]
-      description: With `details`, the last receipt for the user's own messages. Absent if there was none.
+      description: The most recent receipt for the user's own messages. Present only if you set `details` and there has been a receipt.
       properties:
         deliveredUpTo: { type: string, format: uint64 }
         readUpTo: { type: string, format: uint64 }
@@ -4706,8 +4864,8 @@ components:
               linkedAt: { type: string, format: date-time }
         unlinked: { type: array, items: { $ref: "#/components/schemas/DeviceId" } }
         prekeysLow: { type: array, items: { $ref: "#/components/schemas/DeviceId" }, description: These devices should upload more one-time prekeys. }
-        certificateReplaced: { type: array, items: { $ref: "#/components/schemas/DeviceId" }, description: The certificates of these devices were replaced by others. }
-    StatusId: { type: string, pattern: "^s_[A-Za-z0-9_-]{12,96}$", description: Made by the server; other values are refused. }
+        certificateReplaced: { type: array, items: { $ref: "#/components/schemas/DeviceId" }, description: The devices whose certificates were replaced. }
+    StatusId: { type: string, pattern: "^s_[A-Za-z0-9_-]{12,96}$", description: "The id of a status post. The server generates these ids, and refuses any other value." }
     StatusPost:
       type: object
       required: [id, user, kind, payload, time, expiresAt]
@@ -4719,8 +4877,8 @@ components:
         time: { $ref: "#/components/schemas/Number64" }
         expiresAt: { type: string, format: date-time }
     GroupDescription: { type: string, maxLength: 2048, format: max-2048-bytes }
-    GroupIcon: { type: string, maxLength: 256, format: max-256-bytes, description: "Any text. A media id must exist, and then does not expire." }
-    Who: { type: string, enum: [EVERYONE, ADMINS], description: "`ADMINS` includes the owner. A new group has `EVERYONE`, but `whoMayAdd` is `ADMINS` if a backend creates it." }
+    GroupIcon: { type: string, maxLength: 256, format: max-256-bytes, description: "Any text. If the value is a media id, the id must exist. The id does not expire while it is the group's icon." }
+    Who: { type: string, enum: [EVERYONE, ADMINS], description: "`ADMINS` includes the owner. The default for a new group is `EVERYONE`. If a backend creates the group, `whoMayAdd` defaults to `ADMINS`." }
     GroupBans:
       type: object
       required: [users]
@@ -4737,8 +4895,8 @@ components:
             type: object
             required: [id, by, expiresAt]
             properties:
-              id: { type: string, description: Revokes the invitation. Nobody can join with it. }
-              by: { type: string, description: Its author. Empty for the server API. }
+              id: { type: string, description: Use this id to revoke the invitation. The id cannot be used to join the group. }
+              by: { type: string, description: The user who created the invitation. Empty if it was created through the server API. }
               expiresAt: { type: string, format: date-time }
     GroupPreview:
       type: object
@@ -4748,39 +4906,47 @@ components:
         type: { type: string, enum: [GROUP, CHANNEL] }
         name: { type: string }
         description: { type: string }
-        icon: { type: string, description: "If it is a media id, you can download it." }
+        icon: { type: string, description: "The group's icon. If the value is a media id, you can download the file." }
         memberCount: { type: integer }
-        by: { type: string, description: "Who invites. Empty for the server API, and if a member gives an invalid code." }
-        member: { type: boolean, description: You have joined already. }
+        by: { type: string, description: "The user who created the invitation. Empty if it was created through the server API, or if you are already a member and passed an invalid code." }
+        member: { type: boolean, description: True if you are already a member. }
     Role: { type: string, enum: [OWNER, ADMIN, MEMBER] }
     Encrypted:
       type: boolean
-      description: Tells clients to encrypt; the server still accepts plaintext. It never returns to false. True is refused for a channel.
+      description: >-
+        Tells clients to encrypt their messages to the group. The server still accepts plaintext. Once the value is true, it cannot be changed back to
+        false. A channel cannot be encrypted.
     Data:
       type: object
       additionalProperties: true
-      description: An application's own JSON, at most 4 KiB and 16 levels deep. It is replaced as a whole, and `{}` removes it.
+      description: >-
+        A JSON object for the application's own use, at most 4 KiB in size and 16 levels deep. A write replaces the whole object. To remove the
+        object, write `{}`.
 
-    Mentions: { type: array, maxItems: 64, items: { $ref: "#/components/schemas/UserId" }, description: Members who are notified even if they have muted the group. }
+    Mentions: { type: array, maxItems: 64, items: { $ref: "#/components/schemas/UserId" }, description: The mentioned members. They are notified even if they have muted the group. }
 
-    SendMedia: { type: array, maxItems: 32, items: { $ref: "#/components/schemas/MediaId" }, description: The files that the payload points to. }
+    SendMedia: { type: array, maxItems: 32, items: { $ref: "#/components/schemas/MediaId" }, description: The media ids of the files that the payload refers to. }
 
     SendTimer:
-      description: The seconds of the disappearing timer that an encrypted payload sets, for the group's `timers`. It is ignored without `epoch`.
+      description: >-
+        If an encrypted payload sets the disappearing-message timer, pass the timer's duration in seconds here. The server records the value in the
+        group's `timers`. The field is ignored unless `epoch` is also set.
       type: integer
       format: int64
       minimum: 0
       maximum: 4294967295
     Lifetime:
-      description: The chat's disappearing timer when the server accepted a plaintext message. Absent if the chat never had one, and in the history.
+      description: >-
+        The chat's disappearing-message timer at the time when the server accepted a plaintext message. Absent if the chat has never had a timer.
+        Messages that are read from the history do not have this field.
       type: object
       required: [time]
       additionalProperties: false
       properties:
-        seconds: { type: integer, minimum: 1, description: Absent if the timer was turned off. }
+        seconds: { type: integer, minimum: 1, description: The timer's duration. Absent if the timer was turned off. }
         time: { $ref: "#/components/schemas/Number64", description: The time of the message that set the timer. }
     Timers:
-      description: The last 16 changes of the disappearing timer, oldest first.
+      description: The last 16 changes to the disappearing-message timer, oldest first.
       type: array
       items:
         title: TimerChange
@@ -4788,10 +4954,12 @@ components:
         required: [seconds, time]
         additionalProperties: false
         properties:
-          seconds: { type: integer, minimum: 0, description: 0 turns the timer off. }
-          time: { $ref: "#/components/schemas/Number64", description: The time of the message that set it. }
+          seconds: { type: integer, minimum: 0, description: The timer's duration. The value 0 turns the timer off. }
+          time: { $ref: "#/components/schemas/Number64", description: The time of the message that set the timer. }
     SendEpoch:
-      description: The group's `epoch` as the sender knows it; 0 checks nothing. It is refused for a user or a channel.
+      description: >-
+        The `epoch` that the sender expects the group to have. The value 0 skips the check. The server refuses this field in a message to a user or a
+        channel.
       oneOf:
         - { type: string, pattern: "^(0|[1-9][0-9]{0,19})$", format: uint64 }
         - { type: integer, minimum: 0, maximum: 18446744073709551615 }
@@ -4801,11 +4969,11 @@ components:
       properties:
         user: { $ref: "#/components/schemas/UserId" }
         role: { $ref: "#/components/schemas/Role" }
-        epoch: { $ref: "#/components/schemas/Number64", description: "The group's epoch when this member joined, or when its devices or keys may last have changed. Absent unless the group is encrypted." }
+        epoch: { $ref: "#/components/schemas/Number64", description: "The group's epoch when this member joined, or when the member's devices or keys last changed or may have changed. Present only in an encrypted group." }
     Group: { allOf: [{ $ref: "#/components/schemas/GroupWithoutRole" }, { required: [role] }] }
     PastVisible:
       type: boolean
-      description: Whether members may read the history from before they joined. It is false by default, and then left out.
+      description: Whether members may read the history from before they joined. The default is false. Responses omit the field when it is false.
     GroupWithoutRole:
       title: Group
       type: object
@@ -4820,18 +4988,18 @@ components:
         whoMayAdd: { $ref: "#/components/schemas/Who" }
         pastVisible: { $ref: "#/components/schemas/PastVisible" }
         data: { $ref: "#/components/schemas/Data" }
-        key: { type: string, description: "The application's key. Only for a backend." }
-        closed: { type: boolean, description: "Set once a backend has closed the group. A change then gets 409 with the reason `group_closed`, except a backend's removal of a member." }
-        memberCount: { type: integer, minimum: 0, description: Only a closed group can have none. }
-        order: { $ref: "#/components/schemas/Number64", description: The order of the last message or event. }
-        encrypted: { $ref: "#/components/schemas/Encrypted", description: Absent where `epoch` is. }
-        epoch: { $ref: "#/components/schemas/Number64", description: "Rises when the members change and, in an encrypted group, when their devices or keys do. Absent for a channel." }
-        adminCount: { type: integer, minimum: 1, description: "The admins of a channel besides its owner, if it has any. Only for the owner and a backend." }
-        timers: { $ref: "#/components/schemas/Timers", description: Absent if there were none. }
-        role: { $ref: "#/components/schemas/Role", description: Your own. A backend has none. }
+        key: { type: string, description: "The group key, which is the application's own identifier for the group. Returned only to a backend." }
+        closed: { type: boolean, description: "True if a backend has closed the group. Changes to a closed group return 409 with the reason `group_closed`, except that a backend can still remove members." }
+        memberCount: { type: integer, minimum: 0, description: The number of members. It can be 0 only in a closed group. }
+        order: { $ref: "#/components/schemas/Number64", description: The `order` of the last message or event. }
+        encrypted: { $ref: "#/components/schemas/Encrypted", description: Absent for a channel. }
+        epoch: { $ref: "#/components/schemas/Number64", description: "A counter that increases when the members change. In an encrypted group, it also increases when a member's devices or keys change. Absent for a channel." }
+        adminCount: { type: integer, minimum: 1, description: "The number of a channel's admins, not counting the owner. Absent if there are none. Returned only to the owner and to a backend." }
+        timers: { $ref: "#/components/schemas/Timers", description: Absent if the group has never had a timer. }
+        role: { $ref: "#/components/schemas/Role", description: Your role in the group. A backend has no role. }
         notAdded:
           type: array
-          description: Only in the response to a creation, also a repeated one. The requested users who are not members.
+          description: The requested users who are not members. Returned only by a call that creates a group, including a retry of that call.
           items: { $ref: "#/components/schemas/NotAdded" }
     NotAdded:
       type: object
@@ -4841,11 +5009,13 @@ components:
         code:
           type: string
           enum: [not_found, permission_denied, failed_precondition, rate_limited]
-          description: The error that adding the user would get. A repeated call has it only for a group key, if the user still cannot be added.
+          description: >-
+            The error code for adding this user. When a call to create a group is retried, the code is present only if the call uses a group key and
+            the user still cannot be added.
         reason: { type: string, examples: [too_many_groups, privacy, start_chats, strangers] }
     GroupSettings:
       type: object
-      description: All settings of a group. An empty text is omitted.
+      description: All settings of a group. A setting whose value is an empty string is omitted.
       required: [whoMaySend, whoMayAdd]
       properties:
         name: { $ref: "#/components/schemas/Name" }
@@ -4855,25 +5025,25 @@ components:
         whoMayAdd: { $ref: "#/components/schemas/Who" }
         dataJson: { type: string, description: "The group's `data` as JSON text." }
         pastVisible: { $ref: "#/components/schemas/PastVisible" }
-        members: { type: array, items: { $ref: "#/components/schemas/Member" }, description: Only in `created`. }
+        members: { type: array, items: { $ref: "#/components/schemas/Member" }, description: Present only in a `created` event. }
     GroupEvent:
       type: object
-      description: A change of a group. It has one of `created`, `added`, `removed`, `roleChanged`, `updated` and `deleted`.
+      description: A change to a group. The event has one of the fields `created`, `added`, `removed`, `roleChanged`, `updated` and `deleted`.
       required: [group, time]
       properties: &groupEvent
-        channel: { type: boolean, description: "Set for a channel. Its events in a mailbox concern that user only, and are the only ones without `order`." }
+        channel: { type: boolean, description: "True if the group is a channel. A channel's event in a user's mailbox concerns only that user, and has no `order`. All other group events have an `order`." }
         seq: { $ref: "#/components/schemas/Number64" }
         group: { $ref: "#/components/schemas/GroupId" }
         order: { $ref: "#/components/schemas/Number64" }
         time: { $ref: "#/components/schemas/Number64" }
-        by: { $ref: "#/components/schemas/UserId", description: Who made the change. Omitted when a backend made it or the server chose a new owner. }
+        by: { $ref: "#/components/schemas/UserId", description: "The user who made the change. Omitted if a backend made the change, or if the server chose a new owner." }
         created: { $ref: "#/components/schemas/GroupSettings" }
         added:
           title: MembersAdded
           type: object
           properties:
             users: { type: array, items: { $ref: "#/components/schemas/UserId" } }
-            roles: { type: object, additionalProperties: { $ref: "#/components/schemas/Role" }, description: "By user, for roles other than `MEMBER`." }
+            roles: { type: object, additionalProperties: { $ref: "#/components/schemas/Role" }, description: "The role of each added user whose role is not `MEMBER`, keyed by user id." }
         removed:
           title: MembersRemoved
           type: object
@@ -4886,9 +5056,9 @@ components:
             members: { type: array, items: { $ref: "#/components/schemas/Member" } }
         updated: { $ref: "#/components/schemas/GroupSettings" }
         deleted: { type: object }
-        closed: { type: boolean, description: "Set beside `deleted` if the group was closed, and can still be read." }
+        closed: { type: boolean, description: "Set together with `deleted` if the group was closed rather than deleted. A closed group can still be read." }
     WebhookEvent:
-      description: The body of a webhook's request (docs/reference/webhooks.md), or of the before-send hook's.
+      description: The body of a request that the server sends to a webhook or to the before-send hook. See docs/reference/webhooks.md.
       type: object
       required: [type, timestamp, data]
       properties:
@@ -4905,14 +5075,14 @@ components:
       required: [user]
       properties:
         user: { $ref: "#/components/schemas/UserId" }
-        device: { type: integer, description: 0 is the server API. Absent in a receipt. }
+        device: { type: integer, description: The value 0 means the server API. Absent in a receipt. }
     WebhookRecipient:
       type: object
-      description: It has one of its fields.
+      description: The recipient. Only one of the fields is set.
       properties:
         user: { $ref: "#/components/schemas/UserId" }
         group: { $ref: "#/components/schemas/GroupId" }
-        status: { type: boolean, description: "A status post, which only the before-send hook gets." }
+        status: { type: boolean, description: "True for a status post. Only the before-send hook receives status posts." }
     WebhookMessage:
       type: object
       required: [id, from, to, order, time, kind, payload]
@@ -4926,7 +5096,7 @@ components:
         payload: { $ref: "#/components/schemas/Bytes" }
         payloads:
           type: array
-          description: Each replaces `payload` for one device.
+          description: Per-device payloads. Each item replaces `payload` for one device.
           items:
             title: WebhookPayload
             type: object
@@ -4937,11 +5107,12 @@ components:
               payload: { $ref: "#/components/schemas/Bytes" }
         replyTo: { $ref: "#/components/schemas/MessageId" }
         media: { $ref: "#/components/schemas/SendMedia" }
-        mentions: { type: array, maxItems: 64, items: { type: string }, description: "User ids, or `*key` if the message has passed the hook or the rules only as a key, or `*restricted` if it is encrypted and its sender may only react and delete." }
+        mentions: { type: array, maxItems: 64, items: { type: string }, description: "The ids of the mentioned users, or a marker that the server adds. The marker `*key` means that the message bypassed the before-send hook or the server's rules because it was sent as an encryption key. The marker `*restricted` means that the message is encrypted, and that its sender is allowed only to react and delete." }
         removedBy: { type: string }
     WebhookReceipt:
       type: object
-      description: Covers the messages of `from` up to `order`, except the `undelivered` ones.
+      description: >-
+        The receipt applies to the messages that `from` sent, up to and including `order`. It does not apply to the messages listed in `undelivered`.
       required: [from, to, order]
       properties:
         from: { $ref: "#/components/schemas/WebhookSender" }
@@ -4971,11 +5142,11 @@ components:
         deviceName: { type: string }
     WebhookGroupChange:
       type: object
-      description: As `GroupEvent`, but a channel's deletion and its changes of members have no `time`.
+      description: This object has the same fields as `GroupEvent`. However, `time` is absent when a channel is deleted, and when a channel's members change.
       required: [group]
       properties: *groupEvent
     MediaId: { type: string, pattern: "^m_[a-z2-7]{48}$" }
-    VaultVersion: { type: string, pattern: "^[1-9][0-9]{0,19}$", format: uint64, description: "Never repeats for an account, even after a deletion or a restore." }
+    VaultVersion: { type: string, pattern: "^[1-9][0-9]{0,19}$", format: uint64, description: "The vault's version. An account never reuses a version, even after a deletion or a restore." }
     MediaType: { type: string, enum: [image, video, audio, document], default: document }
     Purge:
       type: object
@@ -4983,9 +5154,9 @@ components:
       required: [state, removed]
       properties:
         state: { type: string, enum: [RUNNING, DONE] }
-        removed: { type: integer, minimum: 0, description: "Messages, reactions, status posts and files so far. After a crash it may be too low." }
-        warning: { type: string, description: "Present if an earlier account had this id, because its messages stay." }
-    FileName: { type: string, pattern: '^[^\x00-\x1f\x7f-\x9f]*$', description: Without control characters. It is shortened to 255 bytes and keeps its extension. }
+        removed: { type: integer, minimum: 0, description: "The number of messages, reactions, status posts and files removed so far. After a crash, the number can be too low." }
+        warning: { type: string, description: "Present if an earlier account had the same user id. The purge does not remove the earlier account's messages." }
+    FileName: { type: string, pattern: '^[^\x00-\x1f\x7f-\x9f]*$', description: "A file name, which must not contain control characters. The server shortens a long name to 255 bytes, and keeps the extension." }
     Sha256: { type: string, pattern: "^[0-9A-Fa-f]{64}$" }
     Media:
       type: object
@@ -5000,20 +5171,20 @@ components:
         expiresAt: { type: string, format: date-time }
     Problem:
       type: object
-      description: RFC 9457, with the protocol's error fields.
+      description: An error in the format of RFC 9457, extended with the error fields of Rookery's protocol.
       required: [type, title, status, code, retryable]
       properties:
         type: { type: string }
         title: { type: string }
         status: { type: integer }
-        detail: { type: string, description: For people; names the field at fault. }
+        detail: { type: string, description: "A human-readable explanation. If a field is invalid, the text identifies that field." }
         code:
           type: string
-          description: The list may grow; treat an unknown one by `retryable`.
+          description: The error code. Later versions may add codes. If you do not recognise a code, use `retryable` to decide whether to retry.
           enum: [invalid_argument, unauthenticated, permission_denied, not_found, already_exists, failed_precondition, payload_too_large, mailbox_full, rate_limited, unavailable, internal]
         reason:
           type: string
-          description: Narrows the code.
+          description: A more specific cause than `code`.
           examples: [unknown_field, token_expired, device_unlinked, device_lost, other_server, banned, invite_required, registration_closed, registration_refused, refused, unchecked, outside_issuer, no_device, wrong_password, too_many_devices, devices_mismatch, members_changed, outcome_unknown, shard_moved, sender_share, own_copies, too_many_members, too_many_groups, group_closed, identity_changed, too_many_prekeys, too_many_lookups, too_many_uploads, media_quota, disk_full, file_lost, overloaded, vault_changed, vault_full]
         retryable: { type: boolean }
         retryAfterMs: { type: integer }
@@ -5021,7 +5192,7 @@ components:
         extra: { type: array, items: { $ref: "#/components/schemas/Device" } }
         devices:
           type: array
-          description: The linked devices, with `too_many_devices`.
+          description: The user's linked devices. Present if the reason is `too_many_devices`.
           items:
             title: LinkedDevice
             type: object

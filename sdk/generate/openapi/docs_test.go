@@ -38,15 +38,15 @@ func (p *restPage) paragraph(parts ...string) {
 
 func (p *restPage) write() {
 	p.text.WriteString(doctest.Title("REST API", source))
-	p.paragraph("This page has every call of [openapi.yaml](../openapi.yaml), which also gives the exact patterns of strings.",
-		"[Error codes](errors.md) says what to do about an error. In the site's search, type a path without its first slash.")
+	p.paragraph("This page describes every call in [openapi.yaml](../openapi.yaml). That file also has the regular expressions that string values must match.",
+		"[Error codes](errors.md) explains how to handle each error. To find a call with the site's search, type its path without the leading slash.")
 	p.paragraph(p.root.at("info", "description").Value)
 
 	components := p.root.at("components")
 	p.paragraph("## Credentials")
 	var rows [][]string
 	for name, s := range components.at("securitySchemes").pairs() {
-		place := "the header `Authorization: Bearer`"
+		place := "the `Authorization: Bearer` header"
 		if s.at("in").exists() {
 			place = fmt.Sprintf("the %s parameter `%s`", s.text("in"), s.text("name"))
 		}
@@ -140,8 +140,8 @@ func (p *restPage) responses(responses node) {
 			usual = append(usual, link)
 		}
 	}
-	p.text.WriteString(doctest.Table([]string{"error", "when"}, described))
-	p.paragraph(labelled("Usual errors:", strings.Join(usual, ", ")))
+	p.text.WriteString(doctest.Table([]string{"error", "cause"}, described))
+	p.paragraph(labelled("Common errors:", strings.Join(usual, ", ")))
 }
 
 func (p *restPage) response(lead string, response node) {
