@@ -50,9 +50,9 @@ function Lists({ usage }: { usage: Measured }) {
           ))}
         </Table>
       )}
-      {usage.partial && <p class="hint">A node could not count every mailbox. One that has grown recently may be missing.</p>}
+      {usage.partial && <p class="hint">A node could not count every mailbox. A mailbox that has grown recently may be missing.</p>}
       {usage.unanswered.map((f) => (
-        <p key={f.node} class="error-text result">Node {f.node} is missing, with the mailboxes of the shards that it leads: {f.error}</p>
+        <p key={f.node} class="error-text result">Node {f.node} is missing from this report, as are the mailboxes of the shards that it leads: {f.error}</p>
       ))}
     </>
   );
