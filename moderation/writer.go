@@ -51,7 +51,7 @@ func (w *writer) write(r *storepb.JournalRecord) bool {
 	}
 	if err != nil {
 		w.lost.Add(1)
-		w.log.Error("cannot store an entry of the audit log", "entry", string(r.GetBody()), "err", err)
+		w.log.Error("cannot store an audit log entry", "entry", string(r.GetBody()), "err", err)
 	}
 	return err == nil
 }
@@ -95,14 +95,14 @@ func (w *writer) store(ctx context.Context, p pending) {
 func (w *writer) send(ctx context.Context, batch *nodepb.JournalRequest) bool {
 	_, f := w.journals.ask(ctx, w.journal, batch)
 	if wasAway := w.away.Swap(f != nil); f != nil && !wasAway {
-		w.log.Info("the audit log does not answer; this node keeps its entries until it does", "err", f.GetMessage())
+		w.log.Info("the audit log is unavailable; this node queues its entries until the log is available again", "err", f.GetMessage())
 	}
 	return f == nil
 }
 
 func (w *writer) spool(batch *nodepb.JournalRequest) error {
 	if w.spooled.Add(1) > limits.AuditSpooled {
-		return fmt.Errorf("%d batches wait in %s already", limits.AuditSpooled, w.dir)
+		return fmt.Errorf("the queue is full: %d batches are already queued in %s", limits.AuditSpooled, w.dir)
 	}
 	data, err := batch.MarshalVTStrict()
 	if err != nil {
@@ -152,7 +152,7 @@ func (w *writer) sendFiles(ctx context.Context) {
 			err = os.Remove(path)
 		}
 		if err != nil {
-			w.log.Error("cannot pass on entries of the audit log", "err", err)
+			w.log.Error("cannot forward queued entries to the audit log", "err", err)
 		}
 	}
 }

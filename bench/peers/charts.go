@@ -17,20 +17,20 @@ var headlines = map[string]struct{ title, figures string }{
 	"offline":      {"Offline users", "storeRate drainRate"},
 	"offline-kill": {"After kill -9", "missing recoverSeconds"},
 	"idle":         {"Idle sessions", "bytesPerSession"},
-	"storm":        {"All clients reconnect", "recoverSeconds"},
-	"groups":       {"A group", "activeMember.cpuMicros lastMemberMs.p50"},
-	"channel":      {"A channel", "subscriber.cpuMicros lastSubscriberMs.p50"},
+	"storm":        {"Reconnect storm", "recoverSeconds"},
+	"groups":       {"Group chat", "activeMember.cpuMicros lastMemberMs.p50"},
+	"channel":      {"Channel", "subscriber.cpuMicros lastSubscriberMs.p50"},
 }
 
 var serverNames = map[string]string{"rookery": "Rookery", "nats": "NATS core", "jetstream": "JetStream", "jetstream-sync": "JetStream, synced"}
 
 // durability is where a message is when each server accepts it.
 var durability = map[string]string{
-	"rookery":        "on disk, synced",
-	"jetstream":      "in a file that is synced every 2 minutes",
-	"jetstream-sync": "on disk, synced",
-	"mosquitto":      "in memory, saved every 30 minutes",
-	"ejabberd":       "in memory, or for an offline user in Mnesia, not synced",
+	"rookery":        "synced to disk",
+	"jetstream":      "in a file that is synced to disk every 2 minutes",
+	"jetstream-sync": "synced to disk",
+	"mosquitto":      "in memory, and saved to disk every 30 minutes",
+	"ejabberd":       "in memory, or in Mnesia without a sync if the recipient is offline",
 }
 
 // threeNodes is among the settings of a cluster's result, as rookery bench writes it.
@@ -65,7 +65,7 @@ func (s *section) summarize(columns []column) {
 	var closes, rates []string
 	for _, c := range columns {
 		if c.result.Window1 != nil || c.result.Window8 != nil {
-			closes = append(closes, cmp.Or(c.result.Closes, "unrecorded event"))
+			closes = append(closes, cmp.Or(c.result.Closes, "not recorded"))
 		}
 		if open := c.result.OpenLoop; open != nil {
 			rates = append(rates, report.Number(open.Offered)+" messages/s")
@@ -74,14 +74,14 @@ func (s *section) summarize(columns []column) {
 			s.Method += fmt.Sprintf("%s: an accepted message is %s. ", c.name(), where)
 		}
 		if slices.Contains(c.result.Node.Set, threeNodes) {
-			s.Method += c.name() + ": three nodes with a replica each, measured together. "
+			s.Method += c.name() + ": three nodes with one replica each; server metrics are the sum over the nodes. "
 		}
 		if doubt := c.doubt(); doubt != "" {
 			s.Warnings = append(s.Warnings, "* "+c.name()+": "+doubt)
 		}
 	}
-	s.state("A message is in flight until its", closes)
-	s.state("Times are taken at", rates)
+	s.state("The event that completes an in-flight message is", closes)
+	s.state("Latency is measured at", rates)
 	s.Method += fmt.Sprintf("Measured on %s.", columns[0].result.Machine)
 }
 
@@ -91,14 +91,14 @@ func (s *section) state(what string, values []string) {
 	case len(values) == 1:
 		s.Method += fmt.Sprintf("%s %s for every server. ", what, values[0])
 	case len(values) > 1:
-		s.Warnings = append(s.Warnings, fmt.Sprintf("Not like for like. %s %s.", what, strings.Join(values, "; ")))
+		s.Warnings = append(s.Warnings, fmt.Sprintf("These results are not directly comparable. %s %s.", what, strings.Join(values, "; ")))
 	}
 }
 
 // barChart compares one figure. It has no title if no result has that figure.
 func barChart(name string, columns []column) (chart report.BarChart) {
 	for i, c := range columns {
-		bar := report.Bar{Label: c.name(), Text: "no figure", Muted: i > 0}
+		bar := report.Bar{Label: c.name(), Text: "no result", Muted: i > 0}
 		if c.doubt() != "" {
 			bar.Label += " *"
 		}
@@ -123,7 +123,7 @@ func writeCharts(w io.Writer, s section) {
 		for i, b := range chart.Bars {
 			fmt.Fprintf(w, "  %-20s %-*s %9s", b.Label, width, strings.Repeat("#", int(chart.Percent(b)*width/100+0.5)), b.Text)
 			if first := chart.Bars[0]; i > 0 && b.Value > 0 && first.Value > 0 {
-				fmt.Fprintf(w, "   %s: %s times this", s.Labels[0], report.Number(first.Value/b.Value))
+				fmt.Fprintf(w, "   %s: %s times this value", s.Labels[0], report.Number(first.Value/b.Value))
 			}
 			fmt.Fprintln(w)
 		}

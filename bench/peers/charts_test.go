@@ -27,7 +27,7 @@ func TestPageOpensWithBars(t *testing.T) {
 		t.Fatal(err)
 	}
 	top, _, _ := strings.Cut(string(page), "<table")
-	for _, want := range []string{"per million messages, 8 in flight", "width: 100.0%", "width: 25.0%", "no figure", "* &lt;b&gt;: late", "5,000 messages/s for every"} {
+	for _, want := range []string{"per million messages, 8 in flight", "width: 100.0%", "width: 25.0%", "no result", "* &lt;b&gt;: late", "5,000 messages/s for every"} {
 		if !strings.Contains(top, want) {
 			t.Errorf("no %q in\n%s", want, top)
 		}

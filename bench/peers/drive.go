@@ -137,7 +137,7 @@ func (f *fleet) refused(i int, number uint64, why string) {
 // returned records that the server bounced a message that it may have accepted. The message stays
 // in the account, and will be counted as missing.
 func (f *fleet) returned(i int, number uint64, why string) {
-	f.problem("%s, message %d: given back: %.300s", user(i), number, why)
+	f.problem("%s, message %d: rejected by the server: %.300s", user(i), number, why)
 }
 
 func (f *fleet) stray(i int, what string) {
@@ -157,7 +157,7 @@ func (f *fleet) delivered(i int, payload []byte) (from int, fresh bool) {
 	from, number, ok := f.intact(payload)
 	if !ok || f.recipient(from, number) != i {
 		f.book.tally.Corrupt++
-		f.problem("%s got what was not sent to it: %.60q", user(i), payload)
+		f.problem("%s received a message that was not sent to it: %.60q", user(i), payload)
 		return 0, false
 	}
 	at, fresh := f.book.deliver(from, number)
@@ -175,7 +175,7 @@ func (f *fleet) receipt(key []byte) {
 	from, number, ok := parseKey(key, f.tag)
 	if !ok || from >= len(f.made) {
 		f.book.tally.BadReceipts++
-		f.problem("a receipt for no message: %.60q", key)
+		f.problem("a receipt for an unknown message: %.60q", key)
 		return
 	}
 	if at, ok := f.book.receipt(from, number); ok {

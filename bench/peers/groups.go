@@ -70,7 +70,7 @@ func (f *fleet) fromGroup(i int, payload []byte) {
 	switch {
 	case !ok:
 		f.book.tally.Corrupt++
-		f.problem("%s got what was not sent: %.60q", user(i), payload)
+		f.problem("%s received a message that was never sent: %.60q", user(i), payload)
 	case i == from:
 		f.accepted(i, number)
 	default:

@@ -21,7 +21,7 @@ func awaitJetStream(ctx context.Context, c cluster) error {
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("jetstream: the servers formed no cluster: %w; %s", ctx.Err(), c[0].logTail())
+			return fmt.Errorf("jetstream: the servers did not form a cluster: %w; %s", ctx.Err(), c[0].logTail())
 		case <-time.After(100 * time.Millisecond):
 		}
 	}

@@ -22,7 +22,7 @@ import (
 
 const usage = `Usage:
   peers run --peer NAME --scenario phones|pairs|offline|idle|storm|groups|channel [flags]
-  peers table [--html FILE] [SECTION:]LABEL=FILE.json...    results side by side
+  peers table [--html FILE] [SECTION:]LABEL=FILE.json...    compare results side by side
 `
 
 // crashing is whether the server is killed once everything is stored.
@@ -80,36 +80,36 @@ func parse(args []string) (*options, error) {
 	fs := flag.NewFlagSet("peers run", flag.ContinueOnError)
 	fs.StringVar(&o.peer, "peer", "", "server to measure: nats, jetstream, jetstream-sync, mosquitto, ejabberd")
 	fs.StringVar(&o.scenario, "scenario", "pairs", "phones, pairs, offline, idle, storm, groups or channel")
-	fs.StringVar(&o.tools.nats, "nats", "nats-server", "the binary")
-	fs.StringVar(&o.tools.mosquitto, "mosquitto", "/usr/sbin/mosquitto", "the binary")
+	fs.StringVar(&o.tools.nats, "nats", "nats-server", "path of the NATS server binary")
+	fs.StringVar(&o.tools.mosquitto, "mosquitto", "/usr/sbin/mosquitto", "path of the Mosquitto binary")
 	fs.StringVar(&o.tools.erl, "erl", "/usr/bin/erl", "command that starts ejabberd")
 	fs.StringVar(&o.dir, "dir", os.TempDir(), "parent of the temporary data directory")
 	fs.StringVar(&o.json, "json", "", "write the result to this file")
-	fs.IntVar(&o.runs, "runs", 1, "number of runs; with several, figures are medians with their spread")
-	fs.IntVar(&o.nodes, "nodes", 1, "jetstream-sync: 1 or 3 servers, each with a replica; server figures are their sum")
+	fs.IntVar(&o.runs, "runs", 1, "number of runs; with more than one, the report shows medians and ranges")
+	fs.IntVar(&o.nodes, "nodes", 1, "jetstream-sync: number of servers, 1 or 3, with one replica each; server metrics are summed")
 	fs.IntVar(&o.phones, "phones", 10_000, "phones: connected users")
-	fs.Float64Var(&o.deliveries, "deliveries", 1500, "phones: deliveries a second to connected users")
-	fs.BoolVar(&o.search, "search", true, "phones: find the highest rate that holds a p99 under 100 ms for 30 s")
+	fs.Float64Var(&o.deliveries, "deliveries", 1500, "phones: deliveries per second to connected users")
+	fs.BoolVar(&o.search, "search", true, "phones: find the maximum throughput that keeps the p99 under 100 ms for 30 s")
 	fs.IntVar(&o.users, "users", 2000, "pairs: users")
 	fs.DurationVar(&o.warm, "warm", 3*time.Second, "phones, pairs, groups, channel: warm-up before each phase")
 	fs.DurationVar(&o.during, "during", 20*time.Second, "phones, pairs, groups, channel: duration of each phase")
-	fs.Float64Var(&o.open, "open", 0.5, "pairs: rate of the open loop, as a share of window 1's; 0 leaves it out")
-	fs.Float64Var(&o.openRate, "open-rate", 0, "pairs: messages a second of the open loop, instead of --open; left out if the server is slower")
+	fs.Float64Var(&o.open, "open", 0.5, "pairs: rate of the open-loop phase, as a fraction of the throughput with 1 message in flight; 0 skips the phase")
+	fs.Float64Var(&o.openRate, "open-rate", 0, "pairs: messages per second in the open-loop phase, instead of --open; the phase is skipped if the server is slower")
 	fs.IntVar(&o.recipients, "recipients", 2000, "offline: offline recipients, each with one sender")
 	fs.IntVar(&o.messages, "messages", 100, "offline: messages per recipient")
-	fs.IntVar(&o.window, "window", 16, "offline: unanswered sends per sender")
-	closes := fs.String("closes", "receipt", "pairs: what frees a slot in the window: receipt, or sent (the server's acknowledgement)")
-	kill := fs.Bool("kill", false, "offline: kill -9 the server when all is stored, and start it again")
-	fs.DurationVar(&o.killAfter, "kill-after", 0, "offline --kill: how long after the last acknowledgement")
+	fs.IntVar(&o.window, "window", 16, "offline: maximum sends in flight per sender")
+	closes := fs.String("closes", "receipt", "pairs: the event that completes an in-flight message: receipt, or sent (the server's acknowledgement)")
+	kill := fs.Bool("kill", false, "offline: kill -9 the server when all messages are stored, and restart it")
+	fs.DurationVar(&o.killAfter, "kill-after", 0, "offline --kill: delay between the last acknowledgement and the kill")
 	fs.IntVar(&o.sessions, "sessions", 9500, "idle, storm: connections")
 	fs.DurationVar(&o.rest, "rest", 12*time.Second, "idle: idle time before memory is measured")
 	fs.IntVar(&o.members, "members", 1000, "groups: members, one of whom sends")
-	fs.Float64Var(&o.rate, "rate", 50, "groups: messages a second")
-	fs.IntVar(&o.subscribers, "subscribers", 9500, "channel: subscribers, besides the sender")
-	fs.IntVar(&o.payload, "payload", 100, "bytes of a message's payload")
+	fs.Float64Var(&o.rate, "rate", 50, "groups: messages per second")
+	fs.IntVar(&o.subscribers, "subscribers", 9500, "channel: number of subscribers, not counting the sender")
+	fs.IntVar(&o.payload, "payload", 100, "payload size of each message, in bytes")
 	fs.IntVar(&o.atOnce, "at-once", 2000, "concurrent connection attempts")
 	fs.Uint64Var(&o.seed, "seed", 1, "random seed for the order in which users send")
-	fs.DurationVar(&o.probe, "disk-probe", 2*time.Second, "how long the disk is probed before and after")
+	fs.DurationVar(&o.probe, "disk-probe", 2*time.Second, "duration of the disk probe before and after the run")
 	if err := fs.Parse(args); err != nil {
 		return nil, err
 	}
@@ -206,7 +206,7 @@ func (o *options) once(ctx context.Context) (_ *report.Result, err error) {
 	r := report.New(o.scenario)
 	r.Machine, r.FileSystem, r.Command = machine.Describe(), &fs, os.Args
 	if fs.Memory {
-		r.Invalidate("the data is in memory: syncs cost nothing there")
+		r.Invalidate("the data directory is on an in-memory file system, where syncs are free")
 	}
 	before, err := machine.ProbeDisk(ctx, o.dir, o.probe)
 	if err != nil {

@@ -144,7 +144,7 @@ func (b *bench) runDrive(ctx context.Context, name string, d drive) (p report.Ph
 			At: time.Duration(now.at - from.at).Seconds(), Rate: second.Rate, Deliveries: second.DeliveriesPerSecond,
 			ServerCores: second.ServerCores, ClientCores: second.ClientCores, Resident: second.ResidentBytes,
 		})
-		b.logf("  %-20s %3.0f s  %8s/s  server %.2f, client %.2f cores  %d open", name, series[len(series)-1].At, report.Number(second.Rate), second.ServerCores, second.ClientCores, f.book.open)
+		b.logf("  %-20s %3.0f s  %8s/s  server %.2f, client %.2f cores  %d in flight", name, series[len(series)-1].At, report.Number(second.Rate), second.ServerCores, second.ClientCores, f.book.open)
 		last = now
 	}
 	if err := ctx.Err(); err != nil {
@@ -163,11 +163,11 @@ func (b *bench) runDrive(ctx context.Context, name string, d drive) (p report.Ph
 		return p, err
 	}
 	if f.book.open > 0 {
-		b.invalid = append(b.invalid, fmt.Sprintf("%s: %d messages were still open when it had to end", name, f.book.open))
+		b.invalid = append(b.invalid, fmt.Sprintf("%s: %d messages were still in flight when the phase timed out", name, f.book.open))
 	}
 	p.SettleSeconds = time.Duration(f.now() - halted).Seconds()
 	b.latencies(&p)
-	b.logf("%s: %s/s, server %s and client %s CPU s per million, %d open", name, report.Number(p.Rate), report.Number(p.ServerCPUPerMillion), report.Number(p.ClientCPUPerMillion), f.book.open)
+	b.logf("%s: %s/s, server %s and client %s CPU s per million, %d in flight", name, report.Number(p.Rate), report.Number(p.ServerCPUPerMillion), report.Number(p.ClientCPUPerMillion), f.book.open)
 	return p, nil
 }
 
@@ -217,7 +217,7 @@ func (b *bench) finish(r *report.Result) {
 	r.Problems = f.problems
 	r.Seconds = time.Since(r.Started).Seconds()
 	if r.LostConnections = f.lost; f.lost+f.retries > 0 {
-		r.Note("%d connections were lost and %d had to be tried again; %v", f.lost, f.retries, f.losses)
+		r.Note("%d connections were lost and %d connection attempts were retried; %v", f.lost, f.retries, f.losses)
 	}
 	for _, d := range b.invalid {
 		r.Invalidate("%s", d)
@@ -231,13 +231,13 @@ func (b *bench) finish(r *report.Result) {
 			}
 		}
 		if silent > len(p.Series)/4 {
-			r.Note("%s: in %d of %d seconds nothing was answered: the answers come in bursts, and the rate is of few of them", p.Name, silent, len(p.Series))
+			r.Note("%s: %d of %d seconds had no responses; the responses come in bursts, so the rate is based on only a few bursts", p.Name, silent, len(p.Series))
 		}
 		if p.LateMs != nil && p.LateMs.P99 > 10 && !p.Overload {
-			r.Invalidate("%s: the generator was late by %.1f ms at p99: its latencies are not the server's", p.Name, p.LateMs.P99)
+			r.Invalidate("%s: the load generator lagged by %.1f ms at p99, so the latencies reflect the generator rather than the server", p.Name, p.LateMs.P99)
 		}
 		if p.ClientBusy > 0.9 {
-			r.Note("%s: the generator was busy %.0f %% of the time: it may be the bottleneck", p.Name, 100*p.ClientBusy)
+			r.Note("%s: the load generator was busy %.0f%% of the time, and may be the bottleneck", p.Name, 100*p.ClientBusy)
 		}
 		if p.OtherCores > 0.1*float64(r.Machine.Cores) {
 			r.Note("%s: other processes used %.2f cores", p.Name, p.OtherCores)

@@ -187,7 +187,7 @@ func (p *mqtt) acked(f *fleet, i int, packet uint16) {
 			return
 		}
 	}
-	f.stray(i, "a PUBACK for no open message")
+	f.stray(i, "a PUBACK for a message that is not in flight")
 }
 
 func (p *mqtt) published(f *fleet, i int, kind byte, body []byte) error {

@@ -52,7 +52,7 @@ func phones(ctx context.Context, b *bench, r *report.Result) error {
 	}
 	highest, err := pace.HighestConfirmed(b.opts.deliveries, held, b.opts.during, try)
 	if r.SetHighest(highest, latest[highest]); highest == 0 {
-		r.Note("no rate that was tried holds a p99 under %d ms", report.DefaultTargetMs)
+		r.Note("none of the tested rates achieved a p99 under %d ms", report.DefaultTargetMs)
 	}
 	return err
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // errStoresNothing means that a scenario needs storage, which the peer lacks.
-var errStoresNothing = errors.New("it stores nothing")
+var errStoresNothing = errors.New("this scenario needs a server that stores messages")
 
 const (
 	connectTimeout = 3 * time.Minute
@@ -60,7 +60,7 @@ func (b *bench) createClients(newProtocol func(users int) protocol, partner []in
 			return err
 		}
 	}
-	b.logf("%d users made in %.1f s", len(partner), time.Since(began).Seconds())
+	b.logf("%d users created in %.1f s", len(partner), time.Since(began).Seconds())
 	b.fleet, err = newFleet(newProtocol(len(partner)), b.cluster.addresses(), partner, senders, b.opts.payload, b.opts.atOnce, b.opts.seed)
 	return err
 }
@@ -91,7 +91,7 @@ func pairs(ctx context.Context, b *bench, r *report.Result) error {
 	r.Closes = b.opts.closes.String()
 	if b.opts.openRate > one.Rate {
 		// Its latencies would be those of a growing queue.
-		r.Note("no times at %s messages/s: with 1 in flight the server handles only %s", report.Number(b.opts.openRate), report.Number(one.Rate))
+		r.Note("latency was not measured at %s messages/s, because the server handles only %s messages/s with 1 in flight", report.Number(b.opts.openRate), report.Number(one.Rate))
 	} else if rate := cmp.Or(b.opts.openRate, b.opts.open*one.Rate); rate > 0 {
 		open, err := b.runDrive(ctx, fmt.Sprintf("open loop, %s/s", report.Number(rate)), drive{rate: rate})
 		if err != nil {
@@ -169,7 +169,7 @@ func offline(ctx context.Context, b *bench, r *report.Result) error {
 	r.Phases = append(r.Phases, drained)
 	r.DrainRate = drained.Rate
 	if b.opts.crash == killed {
-		r.Note("%d of %d accepted messages were left after kill -9, %v after the last was acknowledged", f.book.tally.Delivered, f.book.tally.Accepted, b.opts.killAfter)
+		r.Note("%d of %d accepted messages survived a kill -9 that came %v after the last acknowledgement", f.book.tally.Delivered, f.book.tally.Accepted, b.opts.killAfter)
 	}
 	if b.opts.crash == killed {
 		return nil // the drain has already waited, so open messages are lost
@@ -191,7 +191,7 @@ func (b *bench) crash(ctx context.Context, r *report.Result, senders int) error 
 		return err
 	}
 	r.RecoverSeconds = time.Since(began).Seconds()
-	b.logf("killed; it takes connections again %.2f s after its start", r.RecoverSeconds)
+	b.logf("killed the server; it accepted connections %.2f s after the restart", r.RecoverSeconds)
 	return b.connect(ctx, 0, senders)
 }
 
@@ -281,7 +281,7 @@ func storm(ctx context.Context, b *bench, r *report.Result) error {
 	}
 	back.HelloMs = f.latencies.hello.Quantiles()
 	if f.live != n {
-		r.Invalidate("only %d of %d are back", f.live, n)
+		r.Invalidate("only %d of %d clients reconnected", f.live, n)
 	}
 	r.Sessions, r.RecoverSeconds = n, back.Seconds
 	each, err := b.oneToEach(ctx, n)

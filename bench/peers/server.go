@@ -82,7 +82,7 @@ func peers() []peer {
 			command: natsCommand, version: natsVersion, newProtocol: func(int) protocol { return &jetStream{} }, prepare: streams, stores: storesMessages,
 		},
 		{
-			name: "jetstream-sync", config: "jetstream-sync.conf", doc: "the same with sync_interval: always",
+			name: "jetstream-sync", config: "jetstream-sync.conf", doc: "NATS JetStream, a durable consumer per user, with sync_interval: always",
 			clusterConfig: "nats-cluster.conf", awaitCluster: awaitJetStream,
 			command: natsCommand, version: natsVersion, newProtocol: func(int) protocol { return &jetStream{} }, prepare: streams, stores: storesMessages,
 		},
@@ -209,9 +209,9 @@ func (s *server) start(ctx context.Context) error {
 		}
 		select {
 		case <-s.gone:
-			return fmt.Errorf("server: %s has ended: %s", s.peer.name, s.logTail())
+			return fmt.Errorf("server: %s has exited: %s", s.peer.name, s.logTail())
 		case <-ctx.Done():
-			return fmt.Errorf("server: %s takes no connections: %w; %s", s.peer.name, err, s.logTail())
+			return fmt.Errorf("server: %s is not accepting connections: %w; %s", s.peer.name, err, s.logTail())
 		case <-time.After(20 * time.Millisecond):
 		}
 	}

@@ -44,7 +44,7 @@ func table(w io.Writer, args []string) error {
 		page, args = args[1], args[2:]
 	}
 	if len(args) == 0 {
-		return fmt.Errorf("table: LABEL=FILE is needed")
+		return fmt.Errorf("table: pass at least one LABEL=FILE")
 	}
 	var names []string
 	columns := map[string][]column{}

@@ -227,7 +227,7 @@ func (p *xmpp) ack(f *fleet, i int, b []byte) error {
 	h, err := strconv.ParseUint(string(attribute(b, "h")), 10, 32)
 	n := uint32(h) - c.acked
 	if err != nil || int(n) > len(c.sent) {
-		return fmt.Errorf("%w: %.80q, and %d stanzas are open after %d", errXMPP, b, len(c.sent), c.acked)
+		return fmt.Errorf("%w: %.80q, and %d stanzas are unacknowledged after stanza %d", errXMPP, b, len(c.sent), c.acked)
 	}
 	c.acked = uint32(h)
 	done := c.sent[:n]

@@ -19,12 +19,12 @@ import (
 const minKey, maxSecretFile = 16, 4096
 
 // OptionsUsage describes the flags of Options.
-const OptionsUsage = `  --key-file F             the key that encrypts the backup: a line of at least 16 characters
-  --s3-endpoint URL        such as https://s3.eu-west-1.amazonaws.com
-  --s3-region NAME         default us-east-1
-  --s3-style STYLE         where a request names the bucket: path, host or auto (the default)
-  --s3-access-key-file F   the credentials; they are never taken from the environment
-  --s3-secret-file F
+const OptionsUsage = `  --key-file F             file with the backup's encryption key, which is one line of at least 16 characters
+  --s3-endpoint URL        URL of the S3 service, such as https://s3.eu-west-1.amazonaws.com
+  --s3-region NAME         region of the bucket (default: us-east-1)
+  --s3-style STYLE         where requests put the bucket name: path, host or auto (default: auto)
+  --s3-access-key-file F   file with the S3 access key id; credentials are never read from the environment
+  --s3-secret-file F       file with the S3 secret access key
 `
 
 // Options say how to reach a backup.

@@ -48,7 +48,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations: &sendsFailing
-          summary: Sends fail {{ $value | humanize }} times as often as the objective allows.
+          summary: Failed sends are consuming the availability error budget at {{ $value | humanize }} times the sustainable rate.
           runbook_url: https://github.com/rookery-im/rookery/blob/main/docs/alerts.md#rookerysendsfailing
       - alert: RookerySendsFailing
         expr: rookery:error_budget:fast_burn{objective="availability"}
@@ -61,7 +61,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations: &sendsSlow
-          summary: Sends are slow {{ $value | humanize }} times as often as the objective allows.
+          summary: Slow sends are consuming the latency error budget at {{ $value | humanize }} times the sustainable rate.
           runbook_url: https://github.com/rookery-im/rookery/blob/main/docs/alerts.md#rookerysendsslow
       - alert: RookerySendsSlow
         expr: rookery:error_budget:fast_burn{objective="latency"}
@@ -74,7 +74,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The cluster is past its capacity, and refuses {{ $value | humanize }} sends a second.
+          summary: The cluster is overloaded, and is refusing {{ $value | humanize }} sends per second.
           runbook_url: https://github.com/rookery-im/rookery/blob/main/docs/alerts.md#rookeryoverloaded
 
       # The average spans the gaps between the clients' attempts, and spares a backlog that ends by itself.
@@ -83,7 +83,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: Many new clients cannot get in at {{ $labels.instance }}.
+          summary: Many new clients cannot connect to {{ $labels.instance }}.
           runbook_url: https://github.com/rookery-im/rookery/blob/main/docs/alerts.md#rookeryclientsshutout
 
   - name: rookery-cluster
@@ -93,7 +93,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations: &mailboxesUnavailable
-          summary: The mailboxes of {{ $value }} shards cannot be reached.
+          summary: Mailboxes are unavailable because {{ $value }} shards have no leader.
           runbook_url: https://github.com/rookery-im/rookery/blob/main/docs/alerts.md#rookerymailboxesunavailable
       - alert: RookeryMailboxesUnavailable
         expr: min by (job) (rookery_cluster_shards_leaderless) > 0
@@ -106,7 +106,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations: &underReplicated
-          summary: Replicas of {{ $value }} Raft groups are missing or behind.
+          summary: Replicas of {{ $value }} Raft groups are missing or lagging.
           runbook_url: https://github.com/rookery-im/rookery/blob/main/docs/alerts.md#rookeryunderreplicated
       - alert: RookeryUnderReplicated
         expr: sum by (job) (rookery_cluster_groups_under_replicated) > 0
@@ -133,7 +133,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: A member is unreachable, joining, lost or leaving.
+          summary: A cluster member is unreachable, joining, lost or leaving.
           runbook_url: https://github.com/rookery-im/rookery/blob/main/docs/alerts.md#rookerymembernotready
 
       # The range spans the moments in which a very sick member looks dead.
@@ -142,7 +142,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: Node {{ $labels.member }} is sick, with the cause {{ $labels.cause }}.
+          summary: Node {{ $labels.member }} is sick, which means that it is running but degraded (cause {{ $labels.cause }}).
           runbook_url: https://github.com/rookery-im/rookery/blob/main/docs/alerts.md#rookerymembersick
 
       - alert: RookeryLinkFaulty
@@ -150,7 +150,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: The link between {{ $labels.instance }} and node {{ $labels.member }} is faulty, with the cause {{ $labels.cause }}.
+          summary: The link between {{ $labels.instance }} and node {{ $labels.member }} is faulty (cause {{ $labels.cause }}).
           runbook_url: https://github.com/rookery-im/rookery/blob/main/docs/alerts.md#rookerylinkfaulty
 
       - record: rookery:certificate_life:seconds
@@ -183,7 +183,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The node {{ $labels.instance }} has not read the issuer's keys for an hour.
+          summary: The node {{ $labels.instance }} has not been able to refresh the identity provider's keys for an hour.
           runbook_url: https://github.com/rookery-im/rookery/blob/main/docs/alerts.md#rookeryissuerkeysstale
 
       - alert: RookeryWebhooksFailing
@@ -193,7 +193,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: The webhook receiver has taken no event from {{ $labels.instance }} for an hour.
+          summary: The webhook receiver has not accepted any event from {{ $labels.instance }} for an hour.
           runbook_url: https://github.com/rookery-im/rookery/blob/main/docs/alerts.md#rookerywebhooksfailing
 
       # The series appears with its first event, which increase() does not see.
@@ -258,7 +258,7 @@ groups:
           or (rookery_store_erasures_total{result="failed"} > 0 unless rookery_store_erasures_total{result="failed"} offset 1h)
         labels: {severity: warning}
         annotations:
-          summary: Deleted data stays on the disk of {{ $labels.instance }}.
+          summary: The node {{ $labels.instance }} has failed to erase deleted data from its disk.
           runbook_url: https://github.com/rookery-im/rookery/blob/main/docs/alerts.md#rookeryerasurefailing
 
       - alert: RookeryErasureLate
@@ -266,7 +266,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: The disk of {{ $labels.instance }} holds data that was deleted up to {{ $value | humanizeDuration }} ago.
+          summary: The disk of {{ $labels.instance }} still contains data that was deleted up to {{ $value | humanizeDuration }} ago.
           runbook_url: https://github.com/rookery-im/rookery/blob/main/docs/alerts.md#rookeryerasurelate
 
       - alert: RookeryMediaMissing

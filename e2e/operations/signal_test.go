@@ -104,15 +104,15 @@ func TestAReloadWithAFaultKeepsTheNode(t *testing.T) {
 	defer notFound.Close()
 	secret := "webhook-secret-file: " + harness.NewEventReceiver(t, 1000).Flags[5]
 	for fault, text := range map[string]string{
-		"issuer-keys: read the key set": "issuer: https://id.example\nissuer-keys: " + notFound.URL,
-		"before-send-url: it answers":   secret + "\nbefore-send-url: " + notFound.URL,
-		"address already in use":        "metrics-listen: " + notFound.Listener.Addr().String(),
-		"no other node has the role":    "roles: data",
-		"backup-key-file: stat":         "backup-to: " + t.TempDir() + "\nbackup-key-file: " + cert + ".gone",
-		"did you mean registration":     "registraton: closed",
-		"does not match":                "tls-cert: " + cert + "\ntls-key: " + oldKey,
-		"not a file of webhook secrets": "webhook-secret-file: " + cert,
-		"inside the data directory":     "backup-to: " + s.DataDir() + "/backups",
+		"issuer-keys: read the key set":      "issuer: https://id.example\nissuer-keys: " + notFound.URL,
+		"before-send-url: the URL responded": secret + "\nbefore-send-url: " + notFound.URL,
+		"address already in use":             "metrics-listen: " + notFound.Listener.Addr().String(),
+		"no other node has the role":         "roles: data",
+		"backup-key-file: stat":              "backup-to: " + t.TempDir() + "\nbackup-key-file: " + cert + ".gone",
+		"did you mean registration":          "registraton: closed",
+		"does not match":                     "tls-cert: " + cert + "\ntls-key: " + oldKey,
+		"not a file of webhook secrets":      "webhook-secret-file: " + cert,
+		"inside the data directory":          "backup-to: " + s.DataDir() + "/backups",
 	} {
 		reloadWith(text)
 		s.AwaitLogged(fault)

@@ -174,7 +174,7 @@ func (r *run) save(ctx context.Context) (*storepb.PurgeScope, *nodepb.Fault) {
 func (r *run) askScope(ctx context.Context, m *nodepb.PurgeRequest) (*storepb.PurgeScope, *nodepb.Fault) {
 	state, f := askState(ctx, r.Actors, r.user, m)
 	if f == nil && state.GetRun() != r.number {
-		f = fault.New(fault.Unavailable, "", "it was started again")
+		f = fault.New(fault.Unavailable, "", "a newer purge of this user has started")
 	}
 	return state.GetScope(), f
 }

@@ -64,7 +64,7 @@ func TestAChangedServiceIsTried(t *testing.T) {
 		{signing, "before-send-url", url + "/status/401", ""},
 		{signing, "before-send-url", url + "/status/500", "status 500"},
 		{signing, "before-send-url", notLoopback + "/status/401", ""},
-		{signing, "before-send-url", url + "/status/307", "follows no redirect"},
+		{signing, "before-send-url", url + "/status/307", "does not follow redirects"},
 		{signing, "before-send-url", url + "/status/502", "status 502"},
 		{signing, "webhook-url", notLoopback + "/status/401", ""},
 		{signing, "webhook-url", url + "/typo", "status 404"},

@@ -132,9 +132,9 @@ func Try(ctx context.Context, address string, send func(*http.Request) (*http.Re
 
 	switch status := response.StatusCode; {
 	case status/100 == 3:
-		return fmt.Errorf("it answers with status %d, and the node follows no redirect", status)
+		return fmt.Errorf("the URL responded with status %d, and the node does not follow redirects", status)
 	case status == http.StatusNotFound, status == http.StatusMethodNotAllowed, status >= http.StatusInternalServerError:
-		return fmt.Errorf("it answers with status %d, where a receiver refuses an unsigned request with 401", status)
+		return fmt.Errorf("the URL responded with status %d to an unsigned test request; a working receiver should respond with 401", status)
 	}
 	return nil
 }

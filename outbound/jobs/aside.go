@@ -87,7 +87,7 @@ func (r *Runner) setsAside(t *task, result job.Result, successes uint64) bool {
 	}
 	r.mu.Unlock()
 	if aside && t.Queue != job.Failed {
-		r.reports[t.Queue].log.Warn("setting aside an event that the receiver refuses; see `rookery ctl webhooks failed`", "event", job.EventPrefix+t.ID(), "err", result.Err)
+		r.reports[t.Queue].log.Warn("the receiver refused an event; moving it to the retry queue; see `rookery ctl webhooks failed`", "event", job.EventPrefix+t.ID(), "err", result.Err)
 	}
 	return aside
 }

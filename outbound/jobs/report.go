@@ -28,10 +28,10 @@ func newReports(with prometheus.Registerer, log *slog.Logger) (reports [job.Queu
 	counter := func(name, help, label string) *prometheus.CounterVec {
 		return prometheus.NewCounterVec(prometheus.CounterOpts{Namespace: "rookery", Subsystem: "jobs", Name: name, Help: help}, []string{"queue", label})
 	}
-	attempts := counter("attempts_total", "Attempts by result: done or failed.", "result")
-	drops := counter("drops_total", "Dropped jobs by reason: full (the queue), expired, rejected (no retry can succeed).", "reason")
+	attempts := counter("attempts_total", "Attempts to run a job, by result: done or failed.", "result")
+	drops := counter("drops_total", "Dropped jobs, by reason: full (the queue was full), expired, or rejected (a retry cannot succeed).", "reason")
 	seconds := prometheus.NewHistogramVec(prometheus.HistogramOpts{
-		Namespace: "rookery", Subsystem: "jobs", Name: "attempt_seconds", Help: "Duration of an attempt.",
+		Namespace: "rookery", Subsystem: "jobs", Name: "attempt_seconds", Help: "Duration of an attempt to run a job.",
 		Buckets: prometheus.ExponentialBuckets(0.001, 4, 8),
 	}, []string{"queue"})
 	if with != nil {

@@ -19,7 +19,7 @@ import (
 
 // The reasons why Guard refuses an address. Each completes a sentence that begins with the endpoint.
 var (
-	errPrivate = errors.New("is not a public address, and push-allow-networks does not name it")
+	errPrivate = errors.New("is not a public address, and push-allow-networks does not include it")
 	errHTTP    = errors.New("must begin with https://; http:// is only for the networks of push-allow-networks")
 )
 

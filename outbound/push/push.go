@@ -190,7 +190,7 @@ func (s *Sender) Send(ctx context.Context, target *storepb.PushTarget, n Notific
 	case !n.Expires.After(s.cfg.Now()):
 		r = Result{Outcome: Expired}
 	case service == serviceAPNs && s.apns == nil, service == serviceFCM && s.fcm == nil:
-		r = Result{Outcome: Retry, Err: errors.New(service + ": this node lacks the key")}
+		r = Result{Outcome: Retry, Err: errors.New(service + ": this node has no key configured for this push service")}
 	case service == serviceWebPush:
 		r = s.web.send(ctx, target.GetWebPush(), n)
 	case service == serviceAPNs:

@@ -46,7 +46,7 @@ func Read(path string) (Secrets, error) {
 	}
 	lines := strings.Fields(string(data))
 	if len(lines) == 0 || len(lines) > secretsMax {
-		return nil, fmt.Errorf("%w: it must hold 1 to %d lines", ErrSecret, secretsMax)
+		return nil, fmt.Errorf("%w: it must contain 1 to %d lines", ErrSecret, secretsMax)
 	}
 	keys := make(Secrets, len(lines))
 	for i, line := range lines {

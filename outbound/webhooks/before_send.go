@@ -56,7 +56,7 @@ type BeforeSend struct {
 func (s *Sender) BeforeSend(cfg BeforeSendConfig, reg prometheus.Registerer) *BeforeSend {
 	h := &BeforeSend{sender: s, transport: newTransport(limits.BeforeSendConnections), byUser: map[string]int{}}
 	h.results = prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "rookery_before_send_total", Help: "Messages given to the before-send hook, by result: allowed, rewritten, refused, failed, busy or throttled."}, []string{"result"})
+		Name: "rookery_before_send_total", Help: "Messages submitted to the before-send hook, by result: allowed, rewritten, refused, failed, busy or throttled."}, []string{"result"})
 	h.seconds = prometheus.NewHistogram(prometheus.HistogramOpts{
 		Name: "rookery_before_send_seconds", Help: "Duration of calls to the before-send hook.", Buckets: prometheus.ExponentialBuckets(0.0005, 2, 14)})
 	reg.MustRegister(h.results, h.seconds)
@@ -105,7 +105,7 @@ func (h *BeforeSend) Ask(user string, device uint32, m *nodepb.Send, done func(r
 		h.results.WithLabelValues("throttled").Inc()
 		done(review.Verdict{Refusal: fault.Unchecked()})
 	case full:
-		done(h.failed("busy", errors.New("too many calls are open")))
+		done(h.failed("busy", errors.New("too many calls to the hook are in flight")))
 	}
 }
 
@@ -138,7 +138,7 @@ func (h *BeforeSend) judge(user string, device uint32, m *nodepb.Send) (v review
 		return h.failed("failed", err)
 	case len(a.Payload) == 0 || review.Encrypted(m) || bytes.Equal(a.Payload, m.GetPayload()):
 	case len(a.Payload) > limits.Payload:
-		return h.failed("failed", fmt.Errorf("the answer has a payload of %d bytes", len(a.Payload)))
+		return h.failed("failed", fmt.Errorf("the payload in the hook's response is too large: %d bytes", len(a.Payload)))
 	default:
 		result, v.Payload = "rewritten", a.Payload
 	}
@@ -170,14 +170,14 @@ func (h *BeforeSend) call(e envelope) (a answer, err error) {
 	case err != nil:
 		return a, callout.Redact(err)
 	case response.StatusCode/100 != 2:
-		return a, fmt.Errorf("the answer has the status %d", response.StatusCode)
+		return a, fmt.Errorf("the hook responded with status %d", response.StatusCode)
 	case string(bytes.TrimSpace(body)) == `{"allow":true}`: // nearly every answer, and decoding would grow the goroutine's stack
 		return answer{}, nil
 	case json.Unmarshal(body, &verdict) != nil || verdict.Allow != true && verdict.Allow != false:
 		return a, errors.New(`the answer is not a JSON object with "allow": true or false`)
 	}
 	if json.Unmarshal(body, &a) != nil { // the decoder's error can quote a value
-		return a, errors.New(`the answer's "payload" is not a base64 string, or its "reason" is not a string`)
+		return a, errors.New(`in the hook's response, "payload" is not a base64 string, or "reason" is not a string`)
 	}
 	return a, nil
 }
@@ -193,7 +193,7 @@ func (h *BeforeSend) failed(result string, err error) review.Verdict {
 	}
 	h.mu.Unlock()
 	if warn {
-		h.sender.cfg.Log.Warn("no verdict from before-send-url; check that backend", "onFailure", h.cfg.Load().OnFailure, "err", err)
+		h.sender.cfg.Log.Warn("the before-send hook gave no valid response; check the backend at before-send-url", "onFailure", h.cfg.Load().OnFailure, "err", err)
 	}
 	if h.cfg.Load().OnFailure == "allow" && h.ctx.Err() == nil {
 		return review.Verdict{}

@@ -84,7 +84,7 @@ func encode(j job.Job) ([]byte, error) {
 	to := recipient{User: e.GetUser(), Group: e.GetGroup()}
 	switch {
 	case out.Type == "":
-		return nil, fmt.Errorf("an event of the unknown type %d", e.GetType())
+		return nil, fmt.Errorf("unknown event type %d", e.GetType())
 	case e.GetMessage() != nil:
 		out.Data = messageData(e.GetMessage(), to)
 	case e.GetReceipt() != nil:
