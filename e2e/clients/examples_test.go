@@ -68,9 +68,12 @@ func TestExamples(t *testing.T) {
 		inOrder(t, who, lines)
 	}
 
-	// Any user can send bytes that are no text, or that control a terminal.
+	// Any user can send other kinds of message, and bytes that are not text or that control a terminal.
 	carol := s.People(1, "carol")["carol/1"]
 	for _, to := range []string{"alice", "bob"} {
+		for _, kind := range []string{"CONTROL", "CUSTOM"} {
+			s.ExpectStatus(200, "POST /v1/messages", carol, harness.JSON(map[string]any{"id": harness.NewID(), "to": map[string]string{"user": to}, "kind": kind, "payload": []byte(`{"type":"hidden"}`)}))
+		}
 		for _, payload := range []string{"\xff", "one\x1b[2J\ntwo", "after"} {
 			s.ExpectStatus(200, "POST /v1/messages", carol, harness.JSON(map[string]any{"id": harness.NewID(), "to": map[string]string{"user": to}, "payload": []byte(payload)}))
 		}
@@ -78,6 +81,11 @@ func TestExamples(t *testing.T) {
 	alice.shows("carol: \ufffd")
 	alice.shows("carol: one [2J two")
 	bob.shows("carol: after")
+	alice.shows("carol: [CUSTOM]")
+	bob.shows("carol: [CUSTOM]")
+	if shown := strings.Join(slices.Concat(alice.lines(), bob.lines()), "\n"); strings.Contains(shown, "hidden") || strings.Contains(shown, "CONTROL") {
+		t.Errorf("a client shows a CONTROL message, or a payload that is not text:\n%s", shown)
+	}
 	alice.types(strings.Repeat("x", 1<<20))
 	alice.shows("error: a message may have 65536 bytes")
 

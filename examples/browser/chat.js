@@ -109,8 +109,9 @@ export class Chat {
       this.pump()
     }
     const key = deliver && JSON.stringify([deliver.conversation, deliver.from.user, deliver.id])
-    if (deliver && !this.state.seen.includes(key)) {
-      this.show(`${deliver.from.user}: ${new TextDecoder().decode(Uint8Array.from(atob(deliver.payload ?? ''), (c) => c.charCodeAt(0)))}`)
+    const kind = deliver?.kind ?? 'TEXT'
+    if (deliver && kind !== 'CONTROL' && !this.state.seen.includes(key)) {
+      this.show(`${deliver.from.user}: ${kind !== 'TEXT' ? `[${kind}]` : new TextDecoder().decode(Uint8Array.from(atob(deliver.payload ?? ''), (c) => c.charCodeAt(0)))}`)
       this.save({ seen: [...this.state.seen.slice(-999), key] })
     }
     if (receipt) {

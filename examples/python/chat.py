@@ -81,8 +81,9 @@ async def hear(ws, address, acked):  # raises when the connection has to be made
             show("connected as device", body["device"])
         elif name == "deliver":
             key = json.dumps([body["conversation"], body["from"]["user"], body["id"]])
-            if not db.execute("select 1 from seen where message = ?", (key,)).fetchone():
-                show(body["from"]["user"] + ":", base64.b64decode(body.get("payload", "")).decode(errors="replace"))
+            kind = body.get("kind", "TEXT")
+            if kind != "CONTROL" and not db.execute("select 1 from seen where message = ?", (key,)).fetchone():
+                show(body["from"]["user"] + ":", base64.b64decode(body.get("payload", "")).decode(errors="replace") if kind == "TEXT" else f"[{kind}]")
                 db.execute("insert into seen values (?)", (key,))
         elif name == "sent":
             db.execute("delete from outbox where id = ?", (body["id"],))
