@@ -62,8 +62,8 @@ func (d *drainer) awaitBalancer() {
 	}
 }
 
-// leave returns the function that sends the clients away when the node learns of its removal.
-// The node fails its probes from then on, and first gives a load balancer the time to notice.
+// leave returns the function that disconnects the clients when the node learns of its removal. From then on
+// the node fails its probes. Before it disconnects the clients, it gives the load balancer time to notice.
 func (d *drainer) leave(node string) func() {
 	return func() {
 		d.spawn(func() {
@@ -73,7 +73,7 @@ func (d *drainer) leave(node string) func() {
 					return !member || me.State != control.Leaving
 				})
 			}
-			if me, member := d.view().Node(node); !member || me.State == control.Leaving { // or the removal was cancelled
+			if me, member := d.view().Node(node); !member || me.State == control.Leaving { // otherwise the removal was cancelled
 				d.disconnectClients()
 			}
 		})

@@ -38,14 +38,14 @@ func (s loopSet) walkConnections(ctx context.Context, closed bool, visit func([]
 	return cmp.Or(errs...)
 }
 
-// On a slow processor, a step over open connections ends before limits.ConnectionStep.
+// On a slow processor, listingTime ends a step over open connections before the step reaches limits.ConnectionStep.
 const (
 	listingTime  = 2 * time.Millisecond
 	listingChunk = 128 // connections between two checks of listingTime
 )
 
-// openConnections walks the sockets and not the sessions, which change their place when they hibernate or wake.
-// So a connection that stays open is listed exactly once.
+// openConnections iterates over the sockets instead of the sessions, because a session moves when
+// it hibernates or wakes. So a connection that stays open is listed exactly once.
 func openConnections(l *loop) listingStep {
 	pass := connectionPass{loop: l, moreSockets: true}
 	return func(batch []observe.Connection) ([]observe.Connection, bool) {

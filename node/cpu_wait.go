@@ -11,9 +11,9 @@ import (
 	"github.com/rookery-im/rookery/internal/processor"
 )
 
-// The wait for a processor is how late a sleeping goroutine wakes. The sleeps are random, so that they
-// do not fall into step with a CPU quota's period. The typical wait is the one that cpuLateSamples of
-// the last cpuSamples have reached, so a single pause does not count.
+// The CPU wait is measured as how late a sleeping goroutine wakes. The sleeps have random lengths, so
+// that they do not synchronise with the period of a CPU quota. The typical wait is the longest wait
+// that cpuLateSamples of the last cpuSamples samples have reached, so a single pause does not count.
 const (
 	cpuSampleEvery             = 500 * time.Millisecond
 	cpuSamples, cpuLateSamples = 16, 6
@@ -22,7 +22,7 @@ const (
 // cpuWait measures how long the process waits for a processor. Any goroutine may call reading.
 type cpuWait struct {
 	waits   [cpuSamples]time.Duration
-	starved [cpuSamples]time.Duration // the same, but 0 where the process was busy with its own work
+	starved [cpuSamples]time.Duration // like waits, but 0 where the process was busy with its own work
 	next    int
 	latest  atomic.Pointer[route.Reading]
 }

@@ -36,7 +36,7 @@ func (e *erasers) setWithin(within time.Duration) {
 	}
 }
 
-// hurry starts a pass on each loop.
+// hurry starts an erasure pass on each loop.
 func (e *erasers) hurry() {
 	e.mu.Lock()
 	defer e.mu.Unlock()

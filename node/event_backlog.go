@@ -11,15 +11,16 @@ import (
 	"github.com/rookery-im/rookery/internal/domain/overload"
 )
 
-// Webhook events wait on disk while their receiver is down. On a full disk a shard could not even record that
-// it has delivered them. So the cluster refuses new messages before that, until the backlog is delivered.
+// Webhook events are queued on disk while their receiver is down. On a full disk, a shard could
+// not even record that it has delivered an event. So the cluster refuses new messages before the
+// disks are full, until the backlog is delivered.
 
 // hasEventBacklog reports whether webhook events pile up in the shards that the node leads. Without a webhook-url, no event is added.
 func hasEventBacklog(health loopHealth, webhookURL string) bool {
 	return webhookURL != "" && health.eventBytes >= limits.WebhookBacklog
 }
 
-// followEventBacklog starts or ends the refusal of messages. Only the first loop calls it.
+// followEventBacklog starts or stops refusing new messages. Only the first loop calls it.
 func (l *loop) followEventBacklog() {
 	n := l.node
 	v := n.agent.View()
@@ -38,12 +39,13 @@ func (l *loop) followEventBacklog() {
 	case before != overload.DiskFine && level == overload.DiskFine:
 		l.logger("disk").Info("accepting new messages again")
 		if own.Disk != overload.DiskFine {
-			n.erasers.hurry() // the delivered events keep their space until then
+			n.erasers.hurry() // only an erasure pass frees the space of the delivered events
 		}
 	}
 }
 
-// backlogProblem reports the refusal of messages on the nodes whose disks cause it.
+// backlogProblem returns the status problem that says that messages are refused. Only the nodes
+// whose disks cause the refusal report it.
 func (d *diskSpace) backlogProblem(limiter *overload.Limiter) *status.Problem {
 	if limiter.DiskLevel() == overload.DiskFine || d.level() == overload.DiskFine {
 		return nil

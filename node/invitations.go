@@ -16,15 +16,15 @@ import (
 	"github.com/rookery-im/rookery/transport/directory"
 )
 
-// signUpRoute is the web app's sign-up page. The code follows the #, so a browser sends it to no proxy.
+// signUpRoute is the web app's sign-up page. The code follows the #, so a browser never sends the code to a proxy.
 const signUpRoute = "#/register/"
 
 var codeInLink = regexp.MustCompile(`.*` + signUpRoute + `(\w+)`)
 
-// firstInviteLife is short, because a service manager may store the output that has the link.
+// firstInviteLife is short, because a service manager may store the output that contains the link.
 const firstInviteLife = time.Hour
 
-// invites makes the cluster's invitations, and checks them for the REST API.
+// invites creates the cluster's invitations, and checks them for the REST API.
 type invites struct {
 	cluster *agent.Client
 	agent   *agent.Agent
@@ -44,7 +44,7 @@ func (i invites) create(ctx context.Context, life time.Duration, first bool) (in
 	return invitation{Invite: made, Link: i.siteURL() + "/" + signUpRoute + made.Code}, err
 }
 
-// siteURL returns the web app's address at this node, or at a gateway if this node is none.
+// siteURL returns the web app's address at this node, or at a gateway if this node is not a gateway.
 func (i invites) siteURL() string {
 	socket := i.servers.clientURL(i.agent.Host())
 	if v := i.agent.View(); v != nil && !i.servers.cfg.IsGateway() {
@@ -55,9 +55,9 @@ func (i invites) siteURL() string {
 	return conns.SiteURL(socket)
 }
 
-// InviteFirstUser returns a link that creates one account within an hour, and only while the cluster has none.
-// It returns "" if an account exists, or if people do not register at this node by invitation.
-// Repeat the call after an error.
+// InviteFirstUser returns a link for registering the first account. The link is valid for an
+// hour, and only while the cluster has no account. InviteFirstUser returns "" if an account
+// exists, or if this node does not use registration by invitation. Retry the call after an error.
 func (n *Node) InviteFirstUser(ctx context.Context) (link string, err error) {
 	if !n.live.IsConfirmed() {
 		return "", errors.New("node: the cluster has not provided the registration setting yet")
@@ -84,14 +84,14 @@ func (i invites) hasOtherUser(ctx context.Context, user string) (bool, error) {
 	return slices.ContainsFunc(found, func(u *nodepb.UserSummary) bool { return u.GetUser() != user }), nil
 }
 
-// Check implements api.Invites. The text is a code, or has a link.
+// Check implements api.Invites. The text is an invitation code, or contains an invitation link.
 func (i invites) Check(ctx context.Context, text, user string) error {
 	code := inviteCode(text)
 	if err := i.cluster.CheckInvite(ctx, code, user); err != nil || !control.IsFirstInvite(code) {
 		return inviteError(err)
 	}
 
-	isLate, err := i.hasOtherUser(ctx, user) // the first user may repeat a request
+	isLate, err := i.hasOtherUser(ctx, user) // the first user may be retrying a request
 	if isLate {
 		return fmt.Errorf("%w: the first account exists", api.ErrInvite)
 	}

@@ -6,7 +6,7 @@ import (
 	"github.com/rookery-im/rookery/persistence/raftlog"
 )
 
-// light reports whether the loop belongs to a gateway without a log, a store and its readers.
+// light reports whether the loop belongs to a gateway that has no log, no store and no store readers.
 func (l *loop) light() bool { return l.store == nil }
 
 // needsStorage is false for a gateway that never had a replica. A former data node must

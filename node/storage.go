@@ -34,7 +34,7 @@ func (n *Node) openStorage() error {
 		return err
 	}
 
-	// Open them in parallel, as far as the memory allows, because each reads and checks all its files.
+	// Open the logs and stores in parallel, as far as memory allows, because each reads and checks all its files.
 	loops, memory := len(n.shardLoops), memoryOf(&n.cfg)
 	errs := make([]error, 2*loops)
 	turns := make(chan struct{}, memory.count(openingMemory, 2*loops))

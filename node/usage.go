@@ -10,7 +10,7 @@ import (
 func newUsageMeter(n *Node) *usage.Meter {
 	m := &usage.Meter{
 		Data: n.dir.Path(), Media: n.dir.Media(), Shards: n.shardLoops.scansOfLedShards,
-		MediaBytes: func() int64 { return int64(n.media.Report().GetBytes()) }, // it is opened later
+		MediaBytes: func() int64 { return int64(n.media.Report().GetBytes()) }, // n.media is opened later
 	}
 	for _, l := range n.shardLoops {
 		if !l.light() {
@@ -20,7 +20,7 @@ func newUsageMeter(n *Node) *usage.Meter {
 	return m
 }
 
-// scansOfLedShards is usage.Meter.Shards.
+// scansOfLedShards implements usage.Meter.Shards.
 func (s loopSet) scansOfLedShards(ctx context.Context) (map[uint32]usage.Scan, error) {
 	scans := map[uint32]usage.Scan{}
 	for _, l := range s {

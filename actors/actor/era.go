@@ -22,7 +22,7 @@ const (
 	lastEra Era = 1<<31 - 1<<20
 )
 
-// Mark identifies the era in a stored fact that a restore may outdate. It is never 0.
+// Mark returns a non-zero value that identifies the era. It is stored with data that a restore may make stale.
 func (e Era) Mark() uint32 { return uint32(e) + 1 }
 
 // EraAt returns the era that begins at a time, or false if the time is out of range.
@@ -47,24 +47,28 @@ func IsFloor(order uint64) bool { return order >= FirstEra.Floor() && order%(1<<
 func SameEra(a, b uint64) bool { return a>>eraShift == b>>eraShift || max(a, b) < FirstEra.Floor() }
 
 const (
-	// numbersPerMilli is more than one counter gives on average. It keeps a seq below FirstEra's floor for eight years.
+	// numbersPerMilli exceeds the average rate at which one counter issues numbers. At this rate, a
+	// seq stays below FirstEra's floor for eight years.
 	numbersPerMilli = 16
-	// lap is 50 days of numbersPerMilli, and the distance of two eras that begin 4.6 hours apart.
+	// lap is the step by which StartFloor raises its line. It equals 50 days at numbersPerMilli, and
+	// also the distance between the floors of two eras that begin 4.6 hours apart.
 	lap = 1 << 36
-	// burstMillis lets a new counter run ahead of the clock without taking a lap.
+	// burstMillis is how far a new counter may run ahead of the clock before StartFloor adds a lap.
 	burstMillis = 1000
 )
 
-// StartFloor is above all that a counter can have given before this node started, or 0 if it need not skip. The counter
-// began at first, is now at last, and its owner was created at a time in Unix milliseconds.
+// StartFloor returns a value above every number that a counter can have issued before this node
+// started, or 0 if the counter need not skip. The counter began at first and is now at last.
+// created is when the counter's owner was created, in Unix milliseconds.
 //
-// A node cannot tell a restart from a return to a snapshot of its disk, after which clients remember numbers
-// that the rows lack. So the floor is the start's point on a line that rises with the clock. It moves only at a start,
-// which keeps numbers dense in between.
+// A node cannot tell a restart from a rollback to a disk snapshot. After a rollback, clients remember
+// numbers that the stored rows lack. So the floor is a linear function of time (the line), evaluated at the
+// node's start time. The floor moves only when the node starts, so numbers are consecutive between starts.
 //
-// A counter is above that line if a clock was once ahead. The line is then raised by whole laps. All starts from one
-// snapshot thus share a line, however many there are, and nothing needs to be stored. If the clock catches up with
-// the counter between an undone start and this one, the undone numbers are a lap too high, and the actor refuses them.
+// A counter can be above the line if a clock was once ahead. The line is then raised by a whole
+// number of laps. All starts from one snapshot therefore use the same line, and nothing needs to be
+// stored. One case remains: the clock may catch up with the counter between a start that was rolled
+// back and this start. The rolled-back numbers are then one lap too high, and the actor refuses them.
 func (c *Context) StartFloor(first, last, created uint64) uint64 {
 	if c.Started == 0 {
 		return 0

@@ -20,7 +20,8 @@ func Subject(m *storepb.Message) []byte {
 	return nil
 }
 
-// RemovedAs returns the id by which a removal names a message: a reaction's own, and otherwise the Subject.
+// RemovedAs returns the id by which a removal identifies a message: the message's own id for a
+// reaction, and its Subject otherwise.
 func RemovedAs(m *storepb.Message) []byte {
 	if IsReaction(m) {
 		return m.GetId()

@@ -42,8 +42,8 @@ func (g *group) reader(user string, account uint64) *storepb.GroupMemberRow {
 	return nil
 }
 
-// removeReader ends a reader's access to the history. A nil row changes nothing. The log has ended, so there is
-// no event, and an owner has no successor.
+// removeReader revokes a reader's access to the history, and does nothing if m is nil. The
+// group's log is closed, so no event is written, and a removed owner gets no successor.
 func removeReader(t *step, m *storepb.GroupMemberRow) {
 	if i := slices.Index(t.readers, m); i >= 0 {
 		t.readers = slices.Delete(t.readers, i, i+1)

@@ -11,13 +11,16 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// Where only admins may send, a member may still react, which is how to vote, and delete its own messages.
-// The group cannot tell those from other encrypted CONTROL messages, so it marks them, and the devices check.
+// In a group where only admins may send, a member may still react (which is also how members vote)
+// and delete their own messages. The group cannot tell reactions and deletions from other encrypted
+// CONTROL messages. So the group marks these messages, and the receiving devices check their content.
 
-// restrictedMark is the mention that marks such a message. It is no user id, so no client can send it.
+// restrictedMark is the mention that marks an encrypted message from a member who may not send.
+// It is not a valid user id, so no client can send it.
 const restrictedMark = "*restricted"
 
-// isOpenToMembers reports whether any member may send m. A channel's posts go to too many for that.
+// isOpenToMembers reports whether every member may send m, even where only admins may send. It is
+// false in a channel, whose posts have too many recipients.
 func isOpenToMembers(g *group, m *nodepb.Send) bool {
 	if g.channel != nil || m.GetKind() != uint32(clientpb.Kind_CONTROL) {
 		return false
@@ -29,7 +32,8 @@ func isOpenToMembers(g *group, m *nodepb.Send) bool {
 	return content.GetReaction() != nil || content.GetDelete() != nil
 }
 
-// restrict keeps the message of a member who may not send from notifying anyone, and marks it if it is encrypted.
+// restrict prepares a message from a member who may not send. It turns off the message's
+// notifications, and adds restrictedMark if the message is encrypted.
 func restrict(m *storepb.Message) {
 	isUser := func(mention string) bool { return !strings.HasPrefix(mention, "*") }
 	m.Push, m.Mentions = uint32(clientpb.Send_NONE), slices.DeleteFunc(slices.Clone(m.GetMentions()), isUser)

@@ -11,9 +11,10 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// detaches takes the disconnects of actors that are not active. A hundred thousand may come at once, and
-// none may be refused. Most need no rows (actor.Kind.Detach). The others take turns, so that they leave the loop
-// and the Loader to inputs for which a client waits. That includes cached actors, whose cache may lack a row.
+// detaches handles the disconnects of inactive actors. A hundred thousand may arrive at once, and
+// none may be refused. Most need no rows (actor.Kind.Detach). The remaining actors are loaded a
+// few at a time, so that the loop and the Loader stay available for inputs that a client is
+// waiting for. Cached actors also wait their turn, because the cache may lack one of their rows.
 type detaches struct {
 	shard *Shard
 

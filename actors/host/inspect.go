@@ -48,8 +48,9 @@ func (s *Shard) Inspect(id string, most observe.Size, done func(observe.Actor)) 
 	return true
 }
 
-// ScanRows has a worker pass the shard's rows to visit, until that returns false. The scan begins at the row of
-// an actor whose key ends in rest. Afterwards ScanRows calls done on the loop. It needs a Loader.
+// ScanRows passes the shard's rows to visit on a worker, until visit returns false. The scan
+// begins at the key that consists of the prefix of actor id followed by rest. ScanRows then calls
+// done on the loop. The shard must have a Loader.
 func (s *Shard) ScanRows(id string, rest []byte, visit func(key, value []byte) bool, done func(error)) {
 	if !s.Leading() {
 		done(ErrNotLeading)

@@ -8,9 +8,9 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// A removal must find its message's webhook events, and a queue can hold millions while the receiver is down.
-// So an event that joins a long queue gets an index row. An event that joins a short queue needs none, because
-// at most one window of events can ever precede it, and a removal scans those.
+// Removing a message must find the message's webhook events, and a queue can hold millions of events while the
+// receiver is down. So an event that is added to a long queue gets an index row. An event that is added to a short
+// queue needs no index row: at most one window of events can ever precede it, and a removal scans that window.
 
 // index adds the index row of the queue's newest job to batch b, if the job needs one.
 func (q *jobQueue) index(b *batch, j *storepb.Job) {
@@ -28,7 +28,8 @@ func (q *jobQueue) index(b *batch, j *storepb.Job) {
 	q.writeIndex(b, q.last, j.GetSubject(), []byte{})
 }
 
-// writeIndex adds a job's index row to batch b, or its deletion if value is nil. A job without a subject has no such row.
+// writeIndex adds a write of a job's index row to batch b, or a deletion of the row if value is
+// nil. A job without a subject has no index row.
 func (q *jobQueue) writeIndex(b *batch, number uint64, subject, value []byte) {
 	if len(subject) == 0 {
 		return

@@ -25,7 +25,7 @@ type sweeper struct {
 	history actor.Retention // Config.History as the sweeper last saw it
 	lag     uint64          // Config.Lag as the sweeper last saw it
 	all     bool            // the pass also visits actors that have a timer
-	first   bool            // it is the first pass of the term
+	first   bool            // this is the first pass of the term
 }
 
 // swept is an actor whose deadline is looked up.
@@ -109,8 +109,9 @@ func (w *sweeper) visit(ids []string, more bool) {
 	})
 }
 
-// isKnownToHaveNoDeadline reports whether this pass can skip a hibernated actor that has no timer. Only a loaded core marks an attachment as
-// caught up. So the actor has hibernated in this term, with no deadline before the horizon, and the second pass is early enough.
+// isKnownToHaveNoDeadline reports whether this pass can skip a hibernated actor that has no timer. Only
+// a loaded core marks an attachment as caught up. An actor with such an attachment therefore hibernated
+// in this term, with no deadline before the horizon. Checking it in the second pass is early enough.
 func (w *sweeper) isKnownToHaveNoDeadline(attachments []actor.Attachment) bool {
 	return w.first && !w.all && slices.ContainsFunc(attachments, func(a actor.Attachment) bool { return a.CaughtUp })
 }

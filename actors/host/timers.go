@@ -15,10 +15,9 @@ const (
 	// retryDelay is the time in milliseconds after which a deadline or a
 	// hibernation that was not possible is tried again.
 	retryDelay = 1000
-	// briefIdle replaces Config.Idle for an actor that is empty or has had only
-	// Brief inputs. Most of those get no input for hours, and each takes some
-	// kilobytes. A reconnect storm, a bulk import or a client that invents names
-	// would otherwise fill the memory with them.
+	// briefIdle replaces Config.Idle for an actor that is empty or has had only Brief inputs. Most
+	// such actors get no input for hours, and each takes some kilobytes. A reconnect storm, a bulk
+	// import or a client that invents names would otherwise fill the memory with them.
 	briefIdle = time.Second
 )
 
@@ -28,7 +27,7 @@ type usage struct {
 	timerAt   uint64 // when its timer fires; 0 if that is not known
 	chatting  bool   // it has had an input that is not Brief
 	cached    bool   // the cache had rows of the actor at its activation
-	polled    bool   // a long poll has asked for typing and signals, which only the core keeps until the next poll
+	polled    bool   // a long poll has requested typing and signals; only a loaded core buffers them until the next poll
 }
 
 func (t *actorTable) fireTimers(now uint64) {

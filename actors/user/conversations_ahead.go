@@ -8,13 +8,15 @@ import (
 	"github.com/rookery-im/rookery/persistence/mailbox"
 )
 
-// The list of conversations needs a few rows of each peer. A long list does not fit into the row cache, so each
-// Get would be a read of the store. The rows of a part's peers are adjacent, and one scan for each kind reads them all.
+// Listing conversations needs a few rows for each peer. A long list does not fit into the row
+// cache, so each Get would read from the store. The peers in one part of the list have adjacent
+// rows, so one scan per kind of row reads them all.
 
 const (
-	// scannedPeers is the least number of peers for which scans cost less than a Get of each row.
+	// scannedPeers is the smallest number of peers for which scans cost less than a Get of each row.
 	scannedPeers = 32
-	// scannedRowsPerPeer ends a scan. A busy chat has many Result rows, of which the list needs only one.
+	// scannedRowsPerPeer limits the length of a scan. A busy chat has many Result rows, of which the
+	// list needs only one.
 	scannedRowsPerPeer = 4
 )
 
@@ -22,7 +24,7 @@ const (
 type peerRows struct {
 	actor.Rows
 	first, last []byte // the range, as values of mailbox.Peer
-	limit       int    // of the rows in one scan
+	limit       int    // maximum number of rows in one scan
 	scanned     map[byte]*scannedRows
 }
 
@@ -31,7 +33,7 @@ type scannedRows struct {
 	end    []byte            // the first suffix that the scan has left unread, or nil if it has read the whole range
 }
 
-// withScans returns rows that are quick to read for these peers, which are sorted values of peerKey.
+// withScans wraps rows so that the rows of the given peers are read by scans. peers must be sorted values of peerKey.
 func withScans(rows actor.Rows, peers []string) actor.Rows {
 	if len(peers) < scannedPeers {
 		return rows

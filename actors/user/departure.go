@@ -7,28 +7,29 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// The step that deletes an account leaves the groups on its list. Two sets of groups have no such bound, and are
-// left before: those of a bot that is in many, and the former groups, because a closed one keeps its readers.
+// The step that deletes an account also leaves the groups on the account's list. Two sets of groups can
+// be too large for one step, so the account leaves them beforehand: the groups of a bot that is in many
+// groups, and the account's former groups. Former groups matter because a closed group keeps its readers.
 
-// A departure leaves so many groups in each step, with a pause that lets the outbox drain.
+// A departure leaves leaveAtOnce groups per step, and pauses between steps so that the outbox can drain.
 const (
 	leaveAtOnce = 256
 	leavePause  = 200 * time.Millisecond
 )
 
-// departure is a deletion that waits until the account has left enough groups. If a change of leader
-// loses it, the request has no answer, and its caller repeats it.
+// departure is an account deletion that waits until the account has left enough groups. If a
+// leader change loses this state, the request gets no response, and the caller retries.
 type departure struct {
 	ask    *nodepb.Ask
 	nextAt uint64
 
-	groups, former []string // yet to leave
-	formerAfter    string   // where the next list of former groups begins
-	formerListed   bool     // there is no next list
+	groups, former []string // groups that the account has yet to leave
+	formerAfter    string   // where the next page of former groups begins
+	formerListed   bool     // the last page of former groups has been read
 }
 
 // depart leaves some groups, and reports whether one step can leave the rest. If not, the deletion is
-// tried again after a pause. A repeated request takes the place of the earlier one, and keeps its progress.
+// retried after a pause. A retried request replaces the earlier request, and keeps the progress made so far.
 func (f memberships) depart(ask *nodepb.Ask) bool {
 	u := f.u
 	if u.departure == nil {

@@ -58,7 +58,7 @@ func (cs *conversations) meet(peer string, generation uint32, adds bool) {
 	}
 }
 
-// isFormerOwnersDevice reports whether a device number was given to a former owner of this user's name.
+// isFormerOwnersDevice reports whether a device number belonged to an earlier account with this user id.
 func (u *State) isFormerOwnersDevice(device uint32) bool {
 	return device != 0 && device <= u.account.GetGeneration()
 }

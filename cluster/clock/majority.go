@@ -166,7 +166,8 @@ func (c *Clock) losesSplit(t *tally, r reading) bool {
 	return stored.farFrom(millis(r.wall)) && !stored.farFrom(millis(t.origin.Add(r.monotonic)))
 }
 
-// SkewMillis returns how far apart two data nodes' clocks can be that both agree with the majority. It is 0 on a node alone.
+// SkewMillis returns the largest possible difference between the clocks of two data nodes that
+// both agree with the majority. It is 0 on a single node.
 func (c *Clock) SkewMillis() uint64 {
 	if c.tally.Load() == nil {
 		return 0

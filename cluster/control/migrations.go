@@ -37,7 +37,7 @@ var migrations = [feature.Newest + 1]migration{
 	feature.Level13: recordInheritance, // keepOrder, erasures of events, and the features that package feature names; the records lose the former default of history-quota
 
 	// Release 0.10.
-	feature.Level14: onlyAdds, // the features that package feature names
+	feature.Level14: onlyAdds, // the features of this level are listed in package feature
 }
 
 // onlyAdds is the migration of a level at which every earlier row keeps its meaning.

@@ -52,10 +52,9 @@ type Config struct {
 	// Tunneled, if set, takes each connection that a peer opens with Tunnel, and must close it.
 	Tunneled func(net.Conn)
 
-	// Supports is the highest feature level of this binary, and Active returns, on any
-	// goroutine, the level that a peer must support. A peer that supports less is
-	// outdated: only bodies for which Exempt is true pass to or from it. By default
-	// that level is 0 and nothing is exempt.
+	// Supports is the highest feature level of this binary. Active returns the level that a peer must support, and
+	// may be called on any goroutine. A peer that supports only a lower level is outdated: a link to it carries
+	// only the bodies for which Exempt returns true. By default the required level is 0 and nothing is exempt.
 	Supports feature.Level
 	Active   func() feature.Level
 	Exempt   func(body []byte) bool

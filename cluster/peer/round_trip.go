@@ -46,7 +46,7 @@ func (k *link) noteEcho(echoed int64) {
 	k.roundTrips = append(k.roundTrips, max(time.Duration(k.links.clock()-echoed), time.Microsecond))
 }
 
-// RoundTrip returns the mean of the last round trips to a peer, or 0 if no open stream has measured it.
+// RoundTrip returns the mean of the recent round-trip times to a peer, or 0 if no open stream has measured it.
 func (l *Links) RoundTrip(node string) time.Duration {
 	k := l.to(node)
 	if k == nil {

@@ -8,9 +8,11 @@ import (
 
 // Sample is the quality of the link to a peer.
 type Sample struct {
-	// RoundTrip is the lowest of the last ones, which has the least waiting for a processor. It is 0 if unknown.
+	// RoundTrip is the lowest recent round-trip time, which includes the least time spent waiting for
+	// a CPU. It is 0 if unknown.
 	RoundTrip time.Duration
-	// Sent and Lost count the packets since the previous sample. TCP hides its losses, so only the kernel knows them.
+	// Sent and Lost count the packets since the previous sample. TCP hides packet loss from the
+	// application, so the counts come from the kernel.
 	Sent, Lost uint32
 }
 
@@ -33,7 +35,7 @@ func (l *Links) Sample(node string) (s Sample) {
 	}
 	p := &k.packets
 	if sent, lost, ok := countPackets(p.conn); ok {
-		// The counters wrap around. That of losses also falls when a retransmission turns out to be needless.
+		// The counters wrap around. The loss counter also decreases when a retransmission turns out to be spurious.
 		s.Sent, s.Lost = sent-p.sent, uint32(max(0, int32(lost-p.lost)))
 		p.sent, p.lost = sent, p.lost+s.Lost
 	}

@@ -7,7 +7,7 @@ import (
 
 // State describes the two links with one peer.
 type State struct {
-	Out, In  bool // a stream to the peer is open; one from it
+	Out, In  bool // whether a stream to the peer, and a stream from the peer, is open
 	Outdated bool // see Config.Supports
 	// The rest is about the last stream to the peer that ended or failed.
 	Err     error

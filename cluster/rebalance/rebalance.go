@@ -15,11 +15,11 @@ import (
 	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
-// Health is what a node knows of the members' fitness to lead.
+// Health reports how fit each member is to lead, as far as this node knows.
 type Health interface {
 	Handicap(number uint16) balance.Handicap
-	// Unsteady reports whether leadership should not return to a member yet. Nodes may disagree
-	// on that, because it only delays a change.
+	// Unsteady reports whether leadership should not return to a member yet. Nodes need not agree on
+	// the result, because it only delays a leader change.
 	Unsteady(number uint16) bool
 }
 
@@ -95,7 +95,7 @@ func (r *Rebalancer) Tick(v *control.View) {
 	r.first++
 }
 
-// keepsLeader reports whether this node should go on leading a group for now, whoever is preferred.
+// keepsLeader reports whether this node should keep leading a group for now, even if another node is preferred.
 func (r *Rebalancer) keepsLeader(group uint32, own balance.Handicap, v *control.View) bool {
 	wanted := v.Of(group)
 	preferredIsUnsteady := own == 0 && len(wanted) > 0 && r.health.Unsteady(wanted[0])

@@ -49,7 +49,7 @@ type leadership struct {
 	node        uint16    // 0 if the term's leader is unknown
 	exited      uint16    // the term's leader, if its process was reported to have exited
 	elected     uint16    // the term's leader, even after it has stopped leading
-	former      uint16    // elected in the previous known term
+	former      uint16    // the leader of the previous known term
 	left        bool      // the term's leader has stepped down, so the term stays leaderless
 	changed     bool      // since TakeLeaderChanges
 	unreachable bool      // reported by Unreachable and not confirmed since
@@ -76,10 +76,10 @@ type Load struct {
 	Draining    bool          // it takes no clients
 	Standby     bool          // it should lead only where no other node can
 	Overload    overload.Signal
-	Sync, CPU   Reading // only of this node; those of peers are in their Health
+	Sync, CPU   Reading // set only for this node; peers report their readings in Health
 
 	Disk         overload.DiskLevel
-	EventBacklog bool // webhook events pile up in the shards that it leads
+	EventBacklog bool // webhook events are piling up in the shards that the node leads
 
 	HelloTime      time.Duration // how long recent hellos have waited for their shards; 0 if there were none
 	MaxConnections uint32        // 0 for any number
@@ -286,14 +286,14 @@ func (d *Directory) LastOrExited(shard uint32) uint16 {
 	return cmp.Or(d.shards[shard].node, d.shards[shard].exited)
 }
 
-// Succession is a shard's latest change of leader. A node number is 0 if the node is unknown.
+// Succession is a shard's latest leader change. A node number is 0 if the node is unknown.
 type Succession struct {
 	Leader uint16    // leads the shard, or led it last
 	Former uint16    // led the previous term
 	At     time.Time // when the new term became known
 }
 
-// Succession returns a shard's latest change of leader.
+// Succession returns a shard's latest leader change.
 func (d *Directory) Succession(shard uint32) Succession {
 	if !d.has(shard) {
 		return Succession{}

@@ -6,10 +6,11 @@ import (
 	"github.com/rookery-im/rookery/internal/domain/overload"
 )
 
-// BacklogPressure returns how short of disk space the cluster is while webhook events pile up in some node's
-// shards, and DiskFine at other times. replicas lists the nodes of each Raft group.
+// BacklogPressure returns how short of disk space the cluster is, if webhook events are piling up
+// in any node's shards. Otherwise it returns DiskFine. replicas lists the nodes of each Raft group.
 //
-// A Raft group is only as short of space as its best majority. So one full disk refuses no send, just as a dead node refuses none.
+// A Raft group's disk level is the level of the majority of its replicas that has the most space.
+// So a single full disk causes no send to be refused, just like a single dead node.
 func (x *Router) BacklogPressure(own Load, replicas [][]uint16) (worst overload.DiskLevel) {
 	running := map[uint16]overload.DiskLevel{x.self: own.Disk}
 	backlog := own.EventBacklog

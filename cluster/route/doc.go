@@ -19,7 +19,7 @@
 //	leader's process has exited     its shards have no leader, without any wait
 //	higher term                     sessions attach again at the new leader, which first asks for a list of them (rollcall.go)
 //	one link down for 6 s           the nodes at its ends ask that others lead (links.go)
-//	a node is sick                  it leads nothing until it has been well for 30 s (sickness.go)
+//	a node is sick                  it leads nothing until it has been healthy for 30 s (sickness.go)
 //	gateway silent for 15 s         its attachments are evicted; it resyncs if it returns
 //	this node paused for 10 s       it closes its sessions before it reads queued input
 //

@@ -405,7 +405,7 @@ func (x *Router) Leader(shard uint32) (node uint16, term uint64, ok bool) {
 	return x.directory.Leader(shard, x.cfg.Now())
 }
 
-// Succession returns a shard's latest change of leader.
+// Succession returns a shard's latest leader change.
 func (x *Router) Succession(shard uint32) Succession {
 	s := x.directory.Succession(shard)
 	if node, _, ok := x.Leader(shard); ok {
@@ -420,8 +420,8 @@ func (x *Router) Suspect(conn Conn) bool {
 	return !x.cfg.Prefix.Ours(conn) && x.directory.Suspect(Node(conn), x.cfg.Now())
 }
 
-// LiveNodes returns the nodes with a recent heartbeat that are not draining, least
-// loaded first. It leaves out the sick ones, unless all are.
+// LiveNodes returns the nodes with a recent heartbeat that are not draining, least loaded first.
+// It omits sick nodes, unless all nodes are sick.
 func (x *Router) LiveNodes() []uint16 {
 	live := slices.DeleteFunc(x.directory.Nodes(x.cfg.Now()), x.directory.Draining)
 	if !slices.ContainsFunc(live, func(number uint16) bool { return !x.isSick(number) }) {

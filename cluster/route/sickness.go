@@ -9,28 +9,28 @@ import (
 	wirepb "github.com/rookery-im/rookery/proto/rookery/wire/v1"
 )
 
-// A sick node runs, but so badly that it should lead nothing. There are two kinds:
+// A sick node is up, but works so badly that it should not lead any group (a gray failure). There are two kinds:
 //
-//   - Its disk or its CPU is slow, both by a threshold and beside the other data nodes. So nodes that
-//     are all overloaded are not sick. The node measures that itself, and announces it.
-//   - Its links with most data nodes are faulty. Every node derives that from the heartbeats of both
-//     ends, so the others agree even if the sick node hears nothing, or cannot be heard.
+//   - The node's disk or CPU is slow, both against a fixed threshold and compared with the other data nodes.
+//     So if all nodes are overloaded, none is sick. Each node measures its own speed, and announces the result.
+//   - The node's links to most data nodes are faulty. Every node derives this from the heartbeats of both ends
+//     of each link, so the healthy nodes agree even if the sick node cannot receive or cannot send.
 //
-// A faulty link with a sick node is no handicap for its other end. For any other faulty link, both
-// ends ask that others lead. Each Raft group has a third replica, which both still reach.
+// A faulty link to a sick node gives the healthy end no handicap. For any other faulty link, both ends ask
+// other nodes to take over leadership. Each Raft group has a third replica, which both ends can still reach.
 
 const (
 	// SlowSync and SlowCPUWait are the thresholds of a slow disk and of a lack of CPU time.
 	SlowSync    = 500 * time.Millisecond
 	SlowCPUWait = 40 * time.Millisecond
-	// slowFactor is how many times a slow node's figure exceeds the median of the other data nodes.
+	// slowFactor is the factor by which a slow node's wait must exceed the median of the other data nodes.
 	slowFactor = 4
 )
 
 // Reading is how long a node typically waits for its disk or for a processor.
 type Reading struct {
 	Wait time.Duration
-	// Excused means that Wait proves no fault now, and only serves other nodes for comparison.
+	// Excused means that Wait is currently no evidence of a fault. Other nodes still compare their own waits with it.
 	Excused bool
 }
 
@@ -45,11 +45,11 @@ type Sickness struct {
 // health is the Router's knowledge of faults, as of its last heartbeat.
 type health struct {
 	links     map[uint16]*link // by peer
-	slow      verdict          // on this node's disk and CPU
+	slow      verdict          // the verdict on this node's disk and CPU
 	disk, cpu persistence
 
 	sick        map[uint16]Sickness
-	faultyLinks []Sickness // between this node and a peer, of which neither is sick
+	faultyLinks []Sickness // faulty links between this node and a peer, where neither end is sick
 	unanimous   bool       // every data node that is not sick derives the same sick nodes
 }
 
@@ -69,7 +69,8 @@ func (x *Router) checkHealth(load Load, sinceLast time.Duration) *wirepb.Links {
 	x.faultyLinks = nil
 	for _, peer := range peers {
 		l, f := x.links[peer], faults[x.self][peer]
-		// The links of a sick node fail and recover at different times. The first and the last must not turn against their healthy ends.
+		// The links of a sick node fail and recover at different times. The healthy end must not be
+		// blamed for the first link to fail, or for the last link to recover.
 		isFaultyWithHealthyPeer := f != nil && !x.isSick(peer)
 		isOwnFaultNow := isFaultyWithHealthyPeer && !f.GetRecovering() && !x.unsteadyForMost(peer, peers)
 		l.blamed = isOwnFaultNow || isFaultyWithHealthyPeer && l.blamed
@@ -118,7 +119,7 @@ func (x *Router) checkSpeed(report *wirepb.Health, peers []uint16, load Load, pa
 	report.Slow = &wirepb.Finding{Cause: x.slow.cause, Recovering: x.slow.recovering()}
 }
 
-// healthOf returns the last report of a peer, or nil if the peer is gone or sends none.
+// healthOf returns a peer's last health report, or nil if the peer is gone or sends no such reports.
 func (x *Router) healthOf(peer uint16) *wirepb.Health {
 	if n := x.directory.nodes[peer]; n != nil && !x.isGone(peer, x.cfg.Now()) {
 		return n.links.GetHealth()
@@ -126,7 +127,7 @@ func (x *Router) healthOf(peer uint16) *wirepb.Health {
 	return nil
 }
 
-// unsteadyForMost reports whether a peer has lately been silent for this node and for most other data nodes.
+// unsteadyForMost reports whether a peer was recently silent, as seen by this node and by most other data nodes.
 func (x *Router) unsteadyForMost(suspect uint16, peers []uint16) bool {
 	margin := 0
 	for _, peer := range peers {
@@ -141,10 +142,10 @@ func (x *Router) unsteadyForMost(suspect uint16, peers []uint16) bool {
 	return margin > 0 && x.Unsteady(suspect)
 }
 
-// linkFaults has each faulty link twice, by one end and then by the other.
+// linkFaults stores each faulty link twice, once under each of its ends.
 type linkFaults map[uint16]map[uint16]*wirepb.Finding
 
-// add combines a finding with that of the link's other end.
+// add records a finding, and merges it with the finding that the link's other end has reported.
 func (all linkFaults) add(from, to uint16, f *wirepb.Finding) {
 	if all[from] == nil {
 		all[from] = map[uint16]*wirepb.Finding{}
@@ -202,7 +203,7 @@ func (h *health) isSick(number uint16) bool {
 	return sick
 }
 
-// Sick returns the sick nodes by number, and this node's faulty links that no sick node explains.
+// Sick returns the sick nodes, sorted by number, and this node's faulty links that no sick node explains.
 func (x *Router) Sick() (nodes, links []Sickness) {
 	for _, number := range slices.Sorted(maps.Keys(x.sick)) {
 		nodes = append(nodes, x.sick[number])
@@ -210,8 +211,8 @@ func (x *Router) Sick() (nodes, links []Sickness) {
 	return nodes, x.faultyLinks
 }
 
-// Handicap returns why others should lead in a node's place. While this node is draining, suspect
-// nodes count as degraded, so that it does not wait to hand over to one.
+// Handicap returns the reasons why other nodes should lead instead of the given node. While this node is draining,
+// suspect nodes count as degraded, so that this node does not wait to transfer leadership to a suspect node.
 func (x *Router) Handicap(number uint16) (h balance.Handicap) {
 	if x.directory.Draining(x.self) && x.directory.Suspect(number, x.cfg.Now()) {
 		h = balance.Degraded
@@ -229,7 +230,8 @@ func (x *Router) Handicap(number uint16) (h balance.Handicap) {
 	if n.links.GetHealth().GetSlow() != nil {
 		h |= balance.Slow
 	}
-	// A node of release 0.9 knows only the handicaps that nodes announce. With another order, it would pass groups back.
+	// A node of release 0.9 knows only the handicaps that nodes announce. If this node ranked the
+	// nodes differently, the 0.9 node would transfer leadership back.
 	cutOff := x.unanimous && len(x.sick[number].Peers) > 0
 	if cutOff || n.links.GetBroken() {
 		h |= balance.BrokenLink

@@ -9,27 +9,27 @@ import (
 
 const (
 	// TrustedAfter is how long a link or a node must be free of symptoms before its fault is
-	// forgotten, so that leaders do not follow a fault that comes and goes.
+	// forgotten, so that an intermittent fault does not move leaders back and forth.
 	TrustedAfter = 30 * time.Second
-	// recoveringAfter is when the status begins to say that the fault seems to be over.
+	// recoveringAfter is the time without symptoms after which the status reports that the fault seems to be over.
 	recoveringAfter = TrustedAfter / 2
-	// persistsAfter is how long a delay or a slowness must last to be a fault.
+	// persistsAfter is how long a link must be delayed, or a node slow, before that counts as a fault.
 	persistsAfter = 8 * time.Second
 )
 
-// Cause is the kind of a fault of a link or a node.
+// Cause is the kind of fault that a link or a node has.
 type Cause = wirepb.Finding_Cause
 
-// CauseName returns a cause's word in logs and metrics.
+// CauseName returns the name of a cause as it appears in logs and metrics.
 func CauseName(c Cause) string { return strings.ToLower(c.String()) }
 
 // verdict keeps the cause of a fault until there has been no symptom for TrustedAfter.
 type verdict struct {
 	cause Cause
-	well  time.Duration // since the last symptom
+	well  time.Duration // time since the last symptom
 }
 
-// symptom records a sign of a fault, and the fault itself if the signs so far prove it.
+// symptom records a symptom of a fault. If proves is set, it also records the fault's cause.
 func (v *verdict) symptom(of Cause, proves bool) {
 	v.well = 0
 	if proves {
@@ -48,10 +48,11 @@ func (v *verdict) pass(passed time.Duration) (forgotten bool) {
 
 func (v *verdict) recovering() bool { return v.well >= recoveringAfter }
 
-// persistence is the time in which a condition has held, less the time in which it has not.
+// persistence is the time for which a condition was true, minus the time for which it was false.
 type persistence time.Duration
 
-// holds records some more time, and reports whether the condition holds and has persisted.
+// holds records whether the condition was true during the time that has passed. It reports
+// whether the condition is true now and has persisted for persistsAfter.
 func (p *persistence) holds(now bool, passed time.Duration) bool {
 	if !now {
 		passed = -passed

@@ -25,11 +25,11 @@ func linksOf(reported []*controlpb.Link) (all []Link) {
 	return all
 }
 
-// sickKind begins the kind of a sick member's problem.
+// sickKind is the prefix of the kind of every problem that describes a sick member.
 const sickKind = "sick-"
 
-// addSickness puts a member's sickness before its other problems, which it may cause. The healthy
-// members are asked first, because they agree with each other.
+// addSickness lists a member's sickness first, because the sickness may cause the member's other problems. Reports
+// from other members take precedence over the member's own, because healthy members agree with each other.
 func (m *Member) addSickness(v *control.View, reports Reports) {
 	var found *controlpb.SickMember
 	for _, witness := range v.Members {
@@ -52,7 +52,7 @@ func (m *Member) addSickness(v *control.View, reports Reports) {
 
 func (p Problem) isSickness() bool { return strings.HasPrefix(p.Kind, sickKind) }
 
-// runs reports whether a member is known to run, even if it does not answer.
+// runs reports whether a member is known to be running, even if it does not respond.
 func (s Cluster) runs(m Member) bool {
 	behindBrokenLink := func(other Member) bool {
 		return slices.ContainsFunc(other.Links, func(l Link) bool { return l.To == m.Number && l.Broken })

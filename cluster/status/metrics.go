@@ -15,7 +15,8 @@ const countTimeout = time.Second
 // Counts are the figures to alert on, as one node sees them.
 type Counts struct {
 	Unreachable, Leaderless, UnderReplicated, Problems int
-	// Sick has the cause by the number of the sick member, and FaultyLinks by that of the peer.
+	// Sick maps the number of each sick member to the cause. FaultyLinks maps the number of each peer
+	// with a faulty link to the cause.
 	Sick, FaultyLinks map[uint16]string
 }
 

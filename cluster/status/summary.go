@@ -33,7 +33,7 @@ func (s Cluster) Summary() string {
 	var leaderless, underReplicated, dataNodes int
 	var unreachable []string
 	var lastUnreachable uint16
-	var isBeingRemoved bool // the last unreachable node
+	var isBeingRemoved bool // whether lastUnreachable is being removed
 	for _, m := range s.Members {
 		if !s.runs(m) {
 			unreachable, lastUnreachable = append(unreachable, cmp.Or(m.Peer, m.Node)), m.Number

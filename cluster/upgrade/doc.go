@@ -34,8 +34,8 @@
 //
 //  1. A node records feature.Oldest when it starts, and its links carry no data to or
 //     from a peer that supports less than feature.OldestPeer.
-//  2. If it is elected leader of the meta group, a majority supports the level, and its first
-//     batch raises it.
+//  2. If it is elected leader of the meta group, a majority supports the level, and the node's first
+//     batch raises the level.
 //  3. Until its view has the level, the node is not ready and leads no shard. See [Waiting].
 //
 // A member that was down meanwhile records the level when it returns, or is refused.

@@ -39,7 +39,7 @@ func check(path, fstab, mountTable string) error {
 			continue
 		}
 		point = resolve(point, maxLinks)
-		// A link that lies in the mount point can lead the resolved path out of it.
+		// A symlink below the mount point can make the resolved path leave the mount point, so check both paths.
 		for _, p := range []string{resolve(path, maxLinks), path} {
 			isCovered := slices.ContainsFunc(mounted, func(m string) bool { return contains(point, m) && contains(m, p) })
 			if point != "/" && contains(point, p) && !isCovered {
@@ -66,9 +66,9 @@ func readTable(file string) (points []string) {
 
 func contains(dir, path string) bool { return strings.HasPrefix(path+"/", dir+"/") }
 
-const maxLinks = 8 // ends a loop of links
+const maxLinks = 8 // stops a cycle of symlinks
 
-// resolve follows the links in a path, even those whose target does not exist.
+// resolve follows the symlinks in a path, even a symlink whose target does not exist.
 func resolve(path string, links int) string {
 	if target, err := filepath.EvalSymlinks(path); err == nil || path == filepath.Dir(path) {
 		return cmp.Or(target, path)

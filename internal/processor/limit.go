@@ -11,7 +11,8 @@ import (
 	"time"
 )
 
-// Limit returns the cores that this process may use: those of its affinity, or a cgroup's quota if that is lower.
+// Limit returns the number of cores that this process may use: the cores in its CPU affinity
+// mask, or its cgroup's quota if that is lower.
 func Limit() float64 { return limit(os.DirFS("/"), float64(runtime.NumCPU())) }
 
 func limit(root fs.FS, cores float64) float64 {
@@ -27,7 +28,7 @@ func limit(root fs.FS, cores float64) float64 {
 			continue
 		}
 
-		// A parent's quota binds too. A container may see only its own cgroup, at the mount point.
+		// The quota of a parent cgroup also applies. A container may see only its own cgroup, at the mount point.
 		for dir := path.Join(mount, fields[2]); strings.HasPrefix(dir, mount); dir = path.Dir(dir) {
 			var values []string
 			for _, name := range files {
@@ -46,20 +47,20 @@ func limit(root fs.FS, cores float64) float64 {
 func Waited() time.Duration { return waited(os.DirFS("/")) }
 
 func waited(root fs.FS) (sum time.Duration) {
-	threads, _ := fs.ReadDir(root, "proc/self/task") // there are none without /proc
+	threads, _ := fs.ReadDir(root, "proc/self/task") // the list is empty without /proc
 	for _, thread := range threads {
 		sum += time.Duration(number(words(root, "proc/self/task/"+thread.Name()+"/schedstat"), 1))
 	}
 	return sum
 }
 
-// words returns those of a file, or none if it cannot be read.
+// words returns the words in a file, or nothing if the file cannot be read.
 func words(root fs.FS, name string) []string {
 	data, _ := fs.ReadFile(root, name)
 	return strings.Fields(string(data))
 }
 
-// number returns 0 for a word that is absent or no number, such as "max".
+// number parses word i. It returns 0 if the word is absent or is not a number, such as "max".
 func number(words []string, i int) (n float64) {
 	if i < len(words) {
 		n, _ = strconv.ParseFloat(words[i], 64)

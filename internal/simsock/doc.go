@@ -16,5 +16,6 @@ package simsock
 // DirVariable is the environment variable that tells a benchmark's node which directory to join.
 const DirVariable = "BENCH_SIMULATED_SOCKETS"
 
-// ClientsMax is the most clients of one network. Each needs an address in 127.128.0.0/9, and the rest are for clients that reconnect.
+// ClientsMax is the maximum number of clients on one network. Each client needs an address in
+// 127.128.0.0/9, and the remaining addresses are for clients that reconnect.
 const ClientsMax = 8_000_000

@@ -63,7 +63,7 @@ func Create(dir string, clients int) (io.Closer, error) {
 	}
 	file := os.NewFile(uintptr(fd), memoryName)
 
-	connections := min(2*clients+spare, addresses) // a client may return before the server has closed its last socket
+	connections := min(2*clients+spare, addresses) // a client may reconnect before the server has closed its previous socket
 	err = errors.Join(
 		file.Truncate(int64(headerBytes)+2*int64(connections)*int64(mappedPerSocket)),
 		os.Symlink(fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), fd), filepath.Join(dir, memoryName)))

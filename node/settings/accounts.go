@@ -117,7 +117,8 @@ type Issuer struct {
 // Webhook decides who may register when Registration is "webhook".
 type Webhook struct{ URL, SecretFile string }
 
-// RegistrationMode returns Registration, or else its default: "invite", or "open" with an issuer, which decides who has an account.
+// RegistrationMode returns Registration if it is set. The default is "invite", or "open" with an
+// external issuer, because the issuer then decides who has an account.
 func (n Node) RegistrationMode() string {
 	if n.Issuer.Name != "" {
 		return cmp.Or(n.Registration, "open")

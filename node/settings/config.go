@@ -66,8 +66,8 @@ type Node struct {
 	HelloTimeout time.Duration
 	// Echo enables GET /v1/ws/echo.
 	Echo bool
-	// Registration is "open", "invite", "closed" or "webhook", which asks Webhook.
-	// The empty default is "invite". With an external Issuer there is no registration.
+	// Registration is "open", "invite", "closed" or "webhook", which asks Webhook. If it is empty,
+	// the mode is "invite". With an external Issuer there is no registration.
 	Registration string
 	Webhook      Webhook
 	Issuer       Issuer
@@ -77,10 +77,11 @@ type Node struct {
 	Place ClusterConfig
 	// Bootstrap configures how the cluster forms and replaces members by itself.
 	Bootstrap BootstrapConfig
-	// Loops is the number of event loops. 0 chooses it from the number of cores and from Memory.
+	// Loops is the number of event loops. If it is 0, the node derives the number from the number of
+	// cores and from Memory.
 	Loops int
-	// Memory is how many bytes the node has, if the program knows that. The node sizes its loops, their
-	// storage buffers and its active actors to fit. `rookery serve` reads it from the system.
+	// Memory is the number of bytes available to the node, if known. The node sizes its loops, their
+	// storage buffers and its set of active actors to fit. `rookery serve` reads the value from the system.
 	Memory int64
 	// Shards is the shard count of a new cluster.
 	Shards     uint32

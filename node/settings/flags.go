@@ -17,7 +17,7 @@ type where struct {
 	place    string // rookery.yaml:12; empty for flags and the environment
 	line     int    // 12
 
-	printedDefault bool // the line follows the comment printedDefault
+	printedDefault bool // the line is preceded by the comment in the constant printedDefault
 }
 
 func (w where) String() string {

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// This file reads what `rookery config` printed up to release 0.9, because operators' files have that.
-// No help, suggestion or output shows the former names.
+// This file reads what `rookery config` printed up to release 0.9, because operators' configuration
+// files still contain that output. No help, suggestion or output shows the former names.
 
 // heapFloor has no effect.
 const heapFloor = "heap-floor"
@@ -34,7 +34,8 @@ func marksDefault(comment string) bool {
 // formerDefaults has the defaults of release 0.8 that have changed.
 var formerDefaults = map[string]string{"registration": "open", "history-quota": "1GiB"}
 
-// checkFormerDefault refuses a value that is either the operator's choice, or only what release 0.8 printed.
+// checkFormerDefault refuses an ambiguous value: a former default that the operator may have
+// chosen, or that release 0.8 may merely have printed.
 func checkFormerDefault(g given) error {
 	former, hasChanged := formerDefaults[g.setting.Name]
 	if !hasChanged || !g.where.printedDefault || !slices.Equal(g.texts, []string{former}) {
@@ -44,12 +45,13 @@ func checkFormerDefault(g given) error {
 		former, printedDefault, forDisplay(g.setting, new(Default())))
 }
 
-// repeatsDefault reports whether the file has a setting only because a release up to 0.9 printed them all.
+// repeatsDefault reports whether the file has a setting only because a release up to 0.9 printed every setting.
 func (e *Effective) repeatsDefault(s Setting) bool {
 	return e.from[s.Name].printedDefault && s.differsIfStated() && lines(s, &e.Config) == s.Default()
 }
 
-// warnOfPrintedDefaults says how to get a file in which no line needs its comment.
+// warnOfPrintedDefaults warns about a file whose meaning depends on printedDefault comments, and
+// explains how to regenerate the file.
 func (e *Effective) warnOfPrintedDefaults() {
 	if slices.ContainsFunc(Settings(), e.repeatsDefault) {
 		e.Warnings = append(e.Warnings, fmt.Sprintf("%s was printed by an earlier release, so its unchanged service settings below %q do not override the cluster's; "+

@@ -12,7 +12,7 @@ import (
 )
 
 // YAML returns a file that reproduces the configuration. Comments give each setting's meaning and
-// source. A default is commented out if stating it would change anything.
+// source. A default is commented out if setting it explicitly would change the behaviour.
 func (e *Effective) YAML() (string, error) {
 	return e.print("It is a valid configuration file.", identity)
 }

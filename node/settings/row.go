@@ -89,8 +89,8 @@ func by(roles service.Roles, setting string, conditions ...when) []service.Use {
 // Live reports whether the cluster can change the setting while its nodes run.
 func (s Setting) Live() bool { return s.isLive || s.Scope == Service && s.usedBy != 0 }
 
-// differsIfStated reports whether stating the default has an effect. A node then does not inherit
-// the service's setting, and accept-rate no longer follows the load.
+// differsIfStated reports whether explicitly setting the default value has an effect. A node with an explicit
+// value does not inherit the service's setting, and an explicit accept-rate no longer adapts to the load.
 func (s Setting) differsIfStated() bool { return s.Scope != Machine || s.Name == "accept-rate" }
 
 func (s *Setting) value(c *Config) reflect.Value { return reflect.ValueOf(s.kind.field(c)).Elem() }

@@ -99,7 +99,8 @@ func onlyLoopback(_, address string, _ syscall.RawConn) error {
 	return nil
 }
 
-// Do sends a request and reads a response of at most the given size. Its errors have passed [Redact].
+// Do sends a request and reads a response of at most the given size. The errors that it returns
+// are already sanitised by [Redact].
 func Do(client *http.Client, request *http.Request, most int64) (*http.Response, []byte, error) {
 	response, err := client.Do(request)
 	if err != nil {

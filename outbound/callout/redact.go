@@ -12,7 +12,8 @@ import (
 	"slices"
 )
 
-// quoteFreeOps are the operations whose errors hold only addresses, and a system error or the name of a TLS alert.
+// quoteFreeOps are the operations whose errors contain only addresses and either a system error
+// or the name of a TLS alert.
 var quoteFreeOps = []string{"dial", "read", "write", "remote error"}
 
 var (
@@ -23,8 +24,9 @@ var (
 
 // Redact returns the error of a request, or of reading its response, in a form that may be logged and stored.
 //
-// The errors of net/http quote the URL, which may hold a secret. They also quote malformed responses, in which
-// a server may repeat a user's message. Most have no type, so Redact keeps only the causes that it knows.
+// The errors of net/http quote the URL, which may hold a secret. They also quote malformed
+// responses, in which a server may repeat a user's message. Most of these errors have no distinct
+// type, so Redact keeps only the causes that it recognises.
 func Redact(err error) error {
 	var late interface{ Timeout() bool }
 	op, isNetwork := errors.AsType[*net.OpError](err)

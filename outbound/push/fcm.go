@@ -204,11 +204,12 @@ func (f *fcm) loginFailure(err error) Result {
 	return answer{status: refusal.Response.StatusCode, retryAfter: retryAfter(refusal.Response, f.now())}.result(body.Error)
 }
 
-// loginTransport serves package oauth2, which makes its request without a context, and keeps only the text of an error.
+// loginTransport is the transport for package oauth2. That package makes its request without a context
+// and keeps only the text of an error, so loginTransport adds the context and saves the error.
 type loginTransport struct {
 	ctx  context.Context
 	next http.RoundTripper
-	err  error // of the last request
+	err  error // the error of the last request
 }
 
 func (l *loginTransport) RoundTrip(r *http.Request) (*http.Response, error) {

@@ -1,7 +1,7 @@
 package push
 
-// knownReasons are the error codes that an error may repeat. Any other text of a response could be
-// a copy of the request, with a notification's text or a token.
+// knownReasons are the error codes that an error message may quote. Any other text of a response
+// could be a copy of the request, with a notification's text or a token.
 var knownReasons = []string{
 	// APNs
 	"BadCertificate", "BadCertificateEnvironment", "BadCollapseId", "BadDeviceToken", "BadEnvironmentKeyIdInToken",

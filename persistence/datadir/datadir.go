@@ -222,7 +222,7 @@ func (d *Dir) Close() error {
 	return nil
 }
 
-// checkDisk refuses a directory whose disk is not mounted, whatever lies in its place.
+// checkDisk refuses a directory whose disk is not mounted, regardless of what exists at its path.
 func checkDisk(path string) error {
 	if err := mounts.Check(path); err != nil {
 		return fmt.Errorf("%w: %w", ErrMissing, err)

@@ -15,7 +15,7 @@
 //
 // The file refused-copy keeps a directory that was recognised as a copy from starting.
 // The file issuer-keys.json has an identity provider's last public keys (package keyset).
-// The file local-admin-token opens the admin address to a caller that the node cannot identify (package adminkey).
+// The file local-admin-token admits a caller of the admin address whom the node cannot identify (package adminkey).
 //
 // A lost part is never mistaken for an empty one. After Established, Open refuses a
 // directory without its log or store, and one that has them but no identity. Before

@@ -76,7 +76,7 @@ type Eraser struct {
 	clean cleanMark
 
 	within  atomic.Int64
-	hurried atomic.Bool   // until the next pass begins
+	hurried atomic.Bool   // set by Hurry, until the next pass begins
 	changed chan struct{} // ends the wait for the next pass
 }
 

@@ -49,7 +49,7 @@ const (
 	JobIndex Kind = 'I' // JobIndexPrefix, number 8: empty
 )
 
-// JobIndexPrefix begins the suffixes of the index rows of a queue's events about one message.
+// JobIndexPrefix returns the common prefix of the key suffixes that index one message's events in a queue.
 func JobIndexPrefix(queue byte, message []byte) []byte {
 	return append([]byte{queue, byte(len(message))}, message...)
 }

@@ -208,7 +208,7 @@ func (r *recovery) examine(last *segment, seq uint32) error {
 	if err != nil {
 		return fmt.Errorf("raftlog: open %s: %w", segmentName(seq), err)
 	}
-	content, err := readAll(f, r.buf) // the last segment is no longer needed
+	content, err := readAll(f, r.buf) // reuse the buffer: the previous segment is no longer needed
 	if err = errors.Join(err, f.Close()); err != nil {
 		return fmt.Errorf("raftlog: read %s: %w", segmentName(seq), err)
 	}

@@ -138,9 +138,9 @@ func (c Config) badger() badger.Options {
 	o.Logger = badgerLog{log: c.Logger, m: c.Metrics}
 	o.MemTableSize = c.memTableSize()
 	o.NumMemtables = memTables
-	// Tables double with each level below the base, and a compaction builds several in memory.
-	// This took a fifth off the peak of memory while a store grew to 1 GB.
-	// SmallMemTables does not change the size, so that the base level stays the same.
+	// Tables double with each level below the base, and a compaction builds several in memory. This
+	// setting cut peak memory by 20% while a store grew to 1 GB. SmallMemTables does not change the
+	// size, so that the base level stays the same.
 	o.BaseLevelSize = max(o.BaseLevelSize, 2*c.MemTableBytes)
 	o.NumCompactors = compactors
 	o.ValueLogFileSize = mib // the minimum; it stays empty

@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// smallMemTableBytes is the least size at which a row of the largest size still fits a transaction; see maxValue.
+// smallMemTableBytes is the smallest memtable size at which the largest row still fits into a
+// transaction; see maxValue.
 const smallMemTableBytes = 8 * mib
 
 // memTableSize is the size of the memtables that the store writes.
@@ -16,9 +17,9 @@ func (c Config) memTableSize() int64 {
 	return c.MemTableBytes
 }
 
-// logsMayOverflow reports whether a crash may have left a log of a larger memtable than the store now uses.
-// Badger replays each log into one memtable, and ends the process if that overflows. It creates a log with
-// twice the size of the memtable, and truncates the log during a replay.
+// logsMayOverflow reports whether a crash may have left a log that was written for a larger memtable than the
+// store now uses. Badger replays each log into one memtable, and ends the process if the memtable overflows.
+// Badger creates a log with twice the size of the memtable, and truncates the log during a replay.
 func (c Config) logsMayOverflow(logs []string) bool {
 	return c.memTableSize() < c.MemTableBytes && slices.ContainsFunc(logs, func(path string) bool {
 		info, err := os.Stat(path)

@@ -27,8 +27,8 @@ func (o *openStores) remove(s *Store) {
 	delete(o.stores, s)
 }
 
-// tableBytes runs at each scrape, because Badger flushes and compacts when it likes. It must not call
-// DB.Tables, which reads each table's mapped index: a page fault there would hold up the collector, and so the loops.
+// tableBytes runs at each scrape, because Badger flushes and compacts at any time. tableBytes must not call DB.Tables,
+// which reads each table's mapped index: a page fault there would stall the garbage collector, and therefore the loops.
 func (o *openStores) tableBytes() (size float64) {
 	o.mu.RLock()
 	defer o.mu.RUnlock()

@@ -121,13 +121,13 @@ func openStore(cfg Config) (*Store, error) {
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, fmt.Errorf("store: open: %w", err)
 	}
-	fitsQueue := len(logs) <= memTables+1 // the flusher takes one at once
+	fitsQueue := len(logs) <= memTables+1 // the flusher immediately takes one memtable off the queue
 	if fitsQueue && !cfg.logsMayOverflow(logs) {
 		return openBadger(cfg, memTables)
 	}
-	// A crash during a write stall left more logs than Badger queues. Its Open would wait for a
-	// flush, the flush for a compaction, and the compaction for the guard, which waits for Open.
-	// So a store with a longer queue flushes them first. Its memtables are large enough for any log.
+	// A crash during a write stall left more logs than Badger queues. Its Open would wait for a flush, the
+	// flush for a compaction, and the compaction for the guard, which waits for Open. So first open the store
+	// with a longer queue, to flush the logs. This temporary store's memtables are large enough for any log.
 	flushing := cfg
 	flushing.SmallMemTables = false
 	s, err := openBadger(flushing, max(len(logs), memTables))

@@ -19,9 +19,9 @@ import (
 // ownerLookup returns the user who has opened a TCP socket on this machine.
 type ownerLookup func(source, destination netip.AddrPort) (uid int, err error)
 
-// RefuseOtherUsers protects an admin address that has no token from the machine's other users. It admits
-// a caller whom the system identifies as root, the node's user or a member of that user's own group.
-// Any other caller needs the token that it writes to the directory data, which the same users can read.
+// RefuseOtherUsers protects an admin address that has no token from the machine's other users. It admits a
+// caller whom the system identifies as root, the node's user or a member of that user's own group. Any other
+// caller needs the token that RefuseOtherUsers writes to the directory data. The same users can read that token.
 //
 // Probes and metrics stay open, and requests from other machines pass, because only an address that was
 // opened to them gets any. The node must listen on bound already.
@@ -80,8 +80,8 @@ func requireLocalToken(next http.Handler, bound net.Addr, data string, group *us
 	return requireToken(next, token, refusal)
 }
 
-// shareToken lets a group read the token, and nothing else in the data directory. Only the kernel knows
-// the members that come from a directory service.
+// shareToken lets a group read the token, and nothing else in the data directory. It relies on file
+// permissions, because only the kernel knows the group members that come from a directory service.
 func shareToken(data string, group *user.Group) error {
 	dir, err := os.Stat(data)
 	if err != nil || group == nil {
@@ -121,7 +121,7 @@ type operators struct {
 func overflowUID() int {
 	uid := 65534
 	text, _ := os.ReadFile("/proc/sys/kernel/overflowuid")
-	_, _ = fmt.Sscan(string(text), &uid) // without that file, the kernel's default stays
+	_, _ = fmt.Sscan(string(text), &uid) // if the file is missing, uid keeps the kernel's default
 	return uid
 }
 
@@ -139,7 +139,7 @@ func ownGroup() *user.Group {
 	return group
 }
 
-// hasSent reports whether the system identifies the sender of a request from this machine as an operator.
+// hasSent reports whether a request from this machine was sent by an operator, according to the operating system.
 func (o operators) hasSent(r *http.Request) bool {
 	uid, err := o.owner(endsOf(r))
 	if isIdentified := err == nil && uid != o.unmapped; !isIdentified {

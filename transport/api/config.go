@@ -129,7 +129,7 @@ type Config struct {
 	Overload *overload.Limiter
 	// Tracer is told of refused sends and written messages. Optional.
 	Tracer *observe.Tracer
-	// SlowSends is told of slow sends. Optional.
+	// SlowSends records slow sends. Optional.
 	SlowSends *slowsend.Recorder
 	// Hook judges the messages and status posts of users. Optional.
 	Hook review.Hook

@@ -57,10 +57,10 @@ func (r *record) messageLimit(cfg *Config) int {
 	return cfg.Message
 }
 
-// AuthenticationHandler is an optional interface of a Handler that checks a hello in the background.
+// AuthenticationHandler is an optional interface of a Handler that checks a connection's hello in the background.
 type AuthenticationHandler interface {
-	// FinishAuthentication completes that check, if the connection has one. It is called before
-	// further input is parsed, because the result decides how large a message may be.
+	// FinishAuthentication completes the check of the connection's hello, if a check is in progress. It
+	// is called before further input is parsed, because the result decides how large a message may be.
 	FinishAuthentication(id ID)
 }
 

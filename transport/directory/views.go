@@ -17,7 +17,7 @@ type User struct {
 	Name      string    `json:"name"`
 	CreatedAt time.Time `json:"createdAt"`
 	Banned    bool      `json:"banned"`
-	// BannedUntil is zero unless the ban ends by itself.
+	// BannedUntil is zero unless the ban has an expiry time.
 	BannedUntil time.Time `json:"bannedUntil,omitzero"`
 }
 
@@ -49,7 +49,7 @@ type UserDevice struct {
 	Waiting  uint32    `json:"waiting"`
 }
 
-// NewUserPage returns the page of the users that follow the id after.
+// NewUserPage returns the page of users whose ids sort after the given id.
 func NewUserPage(after string, users []*nodepb.UserSummary, end bool) UserPage {
 	page := UserPage{Users: []User{}, Next: after, End: end}
 	for _, u := range users {

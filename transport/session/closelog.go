@@ -8,11 +8,11 @@ import (
 	"github.com/rookery-im/rookery/transport/ws"
 )
 
-// closeLog keeps the latest closes in memory. Each kind has its own ring buffer, so that neither a flood
-// of strangers nor the everyday closes of apps overwrite the closes that users complain about.
+// closeLog keeps recently closed connections in memory. Each kind of close has its own ring buffer, so that neither
+// a flood of unauthenticated clients nor routine disconnects overwrite the closes that users complain about.
 type closeLog [closeKinds]struct {
 	entries []observe.Connection // up to limits.RecentCloses
-	oldest  int                  // once it is full
+	oldest  int                  // index of the oldest entry, once the buffer is full
 }
 
 const (
@@ -43,10 +43,11 @@ func (l *closeLog) add(c observe.Connection) {
 	ring.oldest = (ring.oldest + 1) % limits.RecentCloses
 }
 
-// CloseCursor is a position in a pass over the recent closes. The zero value is the start.
+// CloseCursor is a position in a pass over the recently closed connections. The zero value is the start.
 type CloseCursor struct{ kind, next int }
 
-// AppendCloses continues a pass over the recent closes, with up to limits.ConnectionStep of them, in no order.
+// AppendCloses continues a pass over the recently closed connections. It appends up to
+// limits.ConnectionStep of them, in no particular order.
 func (g *Gateway) AppendCloses(list []observe.Connection, at *CloseCursor) (_ []observe.Connection, more bool) {
 	rest := g.closes[at.kind].entries[at.next:]
 	n := min(len(rest), limits.ConnectionStep)
@@ -56,7 +57,8 @@ func (g *Gateway) AppendCloses(list []observe.Connection, at *CloseCursor) (_ []
 	return append(list, rest[:n]...), at.kind < closeKinds
 }
 
-// NoteClose records why a connection has ended, unless its session closed it. Call it before Closed.
+// NoteClose records why a connection has ended, unless the session closed the connection itself.
+// Call NoteClose before Closed.
 func (g *Gateway) NoteClose(conn uint64, code uint16, cause string) {
 	if s := g.table.byConn[conn]; s != nil && s.closeNoted {
 		return
@@ -67,8 +69,8 @@ func (g *Gateway) NoteClose(conn uint64, code uint16, cause string) {
 	}
 }
 
-// noteClose records the first cause for which a session ends. The user is given separately,
-// because a session that is refused never gets one.
+// noteClose records the first cause for which a session ends. The user is passed separately,
+// because a refused session never has its user set.
 func (g *Gateway) noteClose(s *session, user string, device uint32, code uint16, cause string) {
 	if s.closeNoted {
 		return
@@ -80,7 +82,7 @@ func (g *Gateway) noteClose(s *session, user string, device uint32, code uint16,
 
 func (g *Gateway) recordClose(c observe.Connection, code uint16, cause string) {
 	if code == CloseMalformed {
-		cause = "a malformed frame" // the decoder's reason may quote it
+		cause = "a malformed frame" // the decoder's error may quote the frame
 	}
 	if len(cause) > limits.CloseReason {
 		cause = strings.Clone(strings.ToValidUTF8(cause[:limits.CloseReason], ""))

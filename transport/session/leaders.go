@@ -19,8 +19,8 @@ type leaderChanges struct {
 	pass   awakePass
 	covers int // how many of recent came before the pass began
 
-	// For the hibernated sessions. A scan for attachments takes as long as the sessions need to attach,
-	// which can be minutes. So watches and unreachable shards have scans of their own.
+	// These scans cover the hibernated sessions. A scan for attachments takes as long as the sessions
+	// need to attach, which can be minutes. So watches and unreachable shards have separate scans.
 	attachments, watches, unreachable leaderScan
 }
 
@@ -33,8 +33,8 @@ type leaderChange struct {
 // affectedCost is what a session that is detached or closed counts toward limits.HibernatedScan.
 const affectedCost = limits.HibernatedScan / limits.Resubscriptions
 
-// LeaderChanged restores the attachments and watches of the affected users, whose shards have a new
-// leader. Affected must give the same result for all users of a shard.
+// LeaderChanged restores the attachments and watches of the affected users, whose shards have a
+// new leader. The function affected must return the same result for all users of a shard.
 func (g *Gateway) LeaderChanged(affected func(user string) bool) {
 	g.readClock()
 	g.handshake.window.leaderChanged(affected)
@@ -147,7 +147,7 @@ func (c *leaderChanges) passAwake() {
 	}
 }
 
-// scanHibernated continues a scan, and wakes the sessions that it concerns.
+// scanHibernated continues a scan, and wakes the sessions for which concerns returns true.
 func (c *leaderChanges) scanHibernated(q *leaderScan, mayGoOn func() bool, concerns func(*hibernatedSet, *hibernated, func(user string) bool) bool) {
 	set := c.g.table.hibernated
 	affected := func(user string) bool { return q.affects(user, c.g.rolls.shardOf) }

@@ -11,8 +11,8 @@ import (
 	"github.com/rookery-im/rookery/internal/slab"
 )
 
-// peer is what an operator sees of a connection's other end. Every session has one, so it is
-// small and holds no pointer.
+// peer is what an operator sees of a connection's other end. Every session has a peer, so the
+// struct is small and holds no pointer.
 type peer struct {
 	address [16]byte // zero on a Unix socket
 	opened  uint32   // see env.seconds
@@ -24,9 +24,9 @@ func (e *env) seconds() uint32 { return uint32(e.at.Sub(e.start) / time.Second) 
 
 func (e *env) newPeer(from netip.Addr) peer { return peer{address: from.As16(), opened: e.seconds()} }
 
-// AppendConnection appends a description of an open connection, if that has a session. It wakes no session.
+// AppendConnection appends a description of an open connection, if the connection has a session. It wakes no session.
 func (g *Gateway) AppendConnection(list []observe.Connection, conn uint64) []observe.Connection {
-	if len(list) == 0 { // once for a batch
+	if len(list) == 0 { // once per batch
 		g.readClock()
 	}
 	c, ok := g.table.describe(conn)
@@ -59,8 +59,8 @@ func (t *table) describePeer(p peer, enc frames.Encoding, user string, device ui
 	return c
 }
 
-// clientNames stores each distinct name of a client once, for as long as a session has it.
-// The number 0 means that the client gave no name.
+// clientNames stores each distinct client name once, for as long as a session uses the name. The
+// number 0 means that the client gave no name.
 type clientNames struct {
 	numbers map[string]uint32
 	entries slab.Slab[clientName]
@@ -71,10 +71,10 @@ type clientName struct {
 	sessions int
 }
 
-// otherClients replaces a new name while limits.ClientNames are in use.
+// otherClients replaces a new name while limits.ClientNames names are already in use.
 const otherClients = "(other)"
 
-// set gives a peer its client's name, cut to limits.Client bytes.
+// set records a peer's client name, truncated to limits.Client bytes.
 func (c *clientNames) set(p *peer, name string) {
 	c.release(p)
 	if name = strings.ToValidUTF8(name[:min(len(name), limits.Client)], ""); name == "" {

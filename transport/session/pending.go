@@ -15,7 +15,7 @@ type pending struct {
 	previous uint64
 	at       int64 // when it was forwarded, see env.clock
 	read     int64 // when it was read; earlier than at if it was held
-	reviewed int64 // when the rules and the hook released it, or 0
+	reviewed int64 // when the rules and the hook released the send, or 0
 	doomed   bool  // one before it was refused retryably
 	inReview bool  // it has had no attempt yet, see reviews
 

@@ -70,7 +70,7 @@ type session struct {
 	ackedLately bool
 	// behind: entries may wait for it. It counts only while it is not registered.
 	behind bool
-	// closeNoted: the closeLog has the cause of its end.
+	// closeNoted means that the closeLog has recorded why the session ended.
 	closeNoted bool
 	// broken counts the broken frames before hello.
 	broken      uint8

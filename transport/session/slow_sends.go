@@ -9,7 +9,7 @@ import (
 // UseSlowSends reports slow sends to r.
 func (g *Gateway) UseSlowSends(r *slowsend.Recorder) { g.slowSends = r }
 
-// noteIfSlow reports a send that ends now, if it was slow.
+// noteIfSlow reports a send that has just finished, if the send was slow.
 func (e *env) noteIfSlow(p *pending, outcome string) {
 	now := e.clock()
 	since := func(clock int64) time.Duration { return time.Duration(now-clock) * time.Microsecond }
@@ -27,7 +27,7 @@ func (e *env) noteIfSlow(p *pending, outcome string) {
 	})
 }
 
-// noteUnanswered reports the slow sends of a session that closes without their answers.
+// noteUnanswered reports the slow sends of a session that closes before their responses arrive.
 func (e *env) noteUnanswered(s *session) {
 	if s.active == nil {
 		return

@@ -133,7 +133,7 @@ func (c *tokenChecks) before(s *session, f *clientpb.ClientFrame) {
 	}
 }
 
-// FinishHello concludes the check of a connection's hello on the loop, if the worker still has it.
+// FinishHello completes the check of a connection's hello on the loop, if the check is still pending on a worker.
 func (g *Gateway) FinishHello(conn uint64) {
 	if s := g.table.find(conn); s != nil && s.check != nil && s.check.hello != nil {
 		g.readClock()

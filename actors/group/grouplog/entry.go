@@ -51,7 +51,7 @@ func OnlyErases(m *storepb.Message) bool {
 // IsControl reports whether a message is of kind CONTROL.
 func IsControl(m *storepb.Message) bool { return m.GetKind() == uint32(clientpb.Kind_CONTROL) }
 
-// timerBefore returns the one of a conversation's timers, oldest first, that applies at a time, or nil.
+// timerBefore returns the timer that applies at the given time, or nil. timers must be sorted oldest first.
 func timerBefore(timers []*storepb.GroupTimer, time uint64) (last *storepb.GroupTimer) {
 	for _, timer := range timers {
 		if timer.GetTime() < time {
@@ -61,7 +61,8 @@ func timerBefore(timers []*storepb.GroupTimer, time uint64) (last *storepb.Group
 	return last
 }
 
-// Disappears returns when a conversation's timers, oldest first, end a message, or 0.
+// Disappears returns when a message expires under the conversation's timers, or 0 if it does not
+// expire. timers must be sorted oldest first.
 func Disappears(timers []*storepb.GroupTimer, m *storepb.Message) uint64 {
 	seconds := timerBefore(timers, m.GetTime()).GetSeconds()
 	if seconds == 0 || IsControl(m) {
@@ -70,8 +71,8 @@ func Disappears(timers []*storepb.GroupTimer, m *storepb.Message) uint64 {
 	return m.GetTime()>>16 + 1000*uint64(seconds)
 }
 
-// Lifetime returns the timer that a new message repeats for the devices that have missed it, or nil.
-// An encrypted message has its sender's timer in the ciphertext.
+// Lifetime returns the timer to attach to a new message, or nil. The copy is for devices that missed the
+// timer's change. An encrypted message needs no copy, because its ciphertext contains the sender's timer.
 func Lifetime(level feature.Level, timers []*storepb.GroupTimer, m *storepb.Message) *storepb.GroupTimer {
 	if level < feature.Lifetimes || IsControl(m) || m.GetKind() == uint32(clientpb.Kind_ENCRYPTED) {
 		return nil

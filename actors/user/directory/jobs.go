@@ -96,10 +96,10 @@ type dropPage struct {
 
 	effects []actor.Effect
 	size    int
-	next    uint64 // the last job that was read, once the page is full
+	next    uint64 // the number of the last job read; set when the page is full
 }
 
-// read scans the jobs that have no index row, and looks the others up.
+// read scans the jobs that have no index row, and looks up the other jobs in the index.
 func (p *dropPage) read() error {
 	queue, err := table.ReadStored[storepb.JobQueueRow](p.own, mailbox.JobQueue, p.queue())
 	if err != nil || queue.GetJobs() == 0 {
@@ -133,7 +133,7 @@ func (p *dropPage) scan(after, upTo uint64) error {
 	})
 }
 
-// lookUp visits the message's indexed jobs that follow after.
+// lookUp visits the message's indexed jobs whose numbers are greater than after.
 func (p *dropPage) lookUp(after uint64) error {
 	var numbers []uint64
 	prefix := mailbox.JobIndexPrefix(byte(p.m.GetQueue()), p.m.GetId())

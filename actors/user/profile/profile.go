@@ -15,7 +15,7 @@ type User interface {
 	plug.User
 	// ShowsPresenceTo reports whether another user may see when this one is online.
 	ShowsPresenceTo(user string) bool
-	// Ignores reports whether this user has blocked another.
+	// Ignores reports whether this user has blocked the given user.
 	Ignores(user string) bool
 	Presence() (online bool, lastSeen uint64)
 	// TellGroupsStatus tells the user's groups whether it is a bot, among other things.

@@ -6,17 +6,17 @@ import (
 )
 
 // Handicap is the set of reasons for which other nodes should lead in a node's place. The replica
-// with the lowest value leads. All nodes derive it from the same heartbeats, so all leaders follow the same order,
-// and no two of them pass a group back and forth.
+// with the lowest value leads. All nodes derive handicaps from the same heartbeats, so all
+// leaders rank the nodes alike, and no two leaders pass a group back and forth.
 type Handicap uint8
 
 // The reasons, from the mildest to the worst.
 const (
-	Standby      Handicap = 1 << iota // it serves everybody, but from far away
-	Degraded                          // it is draining, or has a fault such as a bad clock or disk
-	Slow                              // its disk or CPU is much slower than those of the others
-	BrokenLink                        // its link with a running node is faulty, or lately was
-	SeveralLinks                      // so is another of its links
+	Standby      Handicap = 1 << iota // the node can serve every client, but from a remote location
+	Degraded                          // the node is draining, or has a fault such as a bad clock or disk
+	Slow                              // the node's disk or CPU is much slower than on the other nodes
+	BrokenLink                        // the node's link to a running node is faulty, or was recently
+	SeveralLinks                      // more than one of the node's links is faulty
 )
 
 // LeaderOrder returns a group's nodes by rising handicap, and otherwise in order. If the first has a

@@ -79,7 +79,8 @@ func lifetime(m *storepb.Message) *clientpb.Lifetime {
 	return &clientpb.Lifetime{Seconds: timer.GetSeconds(), Time: timer.GetTime()}
 }
 
-// firstDevice returns Deliver.first_device. A generation is the last device number of the name's earlier owners.
+// firstDevice returns Deliver.first_device. A generation is the highest device number of the
+// earlier accounts with the same user id.
 func firstDevice(m *storepb.Message) uint32 {
 	if m.GetDevice() != 0 || m.GetGeneration() == 0 {
 		return 0

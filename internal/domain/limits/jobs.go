@@ -11,7 +11,7 @@ const (
 	JobBackoffMax     = time.Minute
 	JobsPerTick       = 256      // jobs of one queue that a shard reads, and deletes, in one tick
 	WebhookQueue      = 16 << 20 // by default; beyond it, messages for bots are refused
-	WebhookBacklog    = 16 << 20 // in all shards of a leader; beyond it, all messages are refused while the disks are nearly full
+	WebhookBacklog    = 16 << 20 // total over a leader's shards; beyond it, all messages are refused while the disks are nearly full
 	WebhookWindow     = 256      // the oldest jobs, which are in memory and may run
 	WebhookWindowSize = 1 << 20
 	FailedWindowSize  = 256 << 10 // of the webhooks that were set aside

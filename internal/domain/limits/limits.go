@@ -176,7 +176,7 @@ const (
 const (
 	ConnIncarnationBits = 6 // distinguish successive incarnations of a node
 	ConnLoopBits        = 4
-	ConnGenerationBits  = 12 // 2,048 connections per index; then they repeat, see poll.Slots
+	ConnGenerationBits  = 12 // 2,048 connections per index, after which generations repeat; see poll.Slots
 	ConnIndexBits       = 24 // 8,388,607 concurrent connections of a loop on epoll, and as many on the other backend
 )
 
@@ -205,7 +205,7 @@ const (
 // Replicas.
 const (
 	Moving         = 8  // Raft groups that one node rebalances at a time
-	MovingUrgently = 64 // the same on a sick node or behind a faulty link, where users wait for each change of leader
+	MovingUrgently = 64 // replaces Moving on a sick node or behind a faulty link, where users wait for each leader change
 )
 
 // Raft log.

@@ -19,12 +19,12 @@ const (
 	ShowShardsAtOnce = 8
 
 	ConnectionRowsDefault = 100
-	ConnectionRows        = 10_000 // in a listing; also counts
-	ConnectionCounts      = 1000   // that a node reports at least, so that the sums of all nodes are right
+	ConnectionRows        = 10_000 // connections or counts in one listing
+	ConnectionCounts      = 1000   // counts that each node may always report, so that the sums over all nodes are right
 	ConnectionStep        = 2048   // connections that a loop describes in one round; see BenchmarkListing
-	RecentCloses          = 8192   // of each of three kinds, on each loop
-	CloseReason           = 123    // bytes that are kept, as in a close frame
-	ClientNames           = 4096   // distinct names of clients among the sessions of one loop
+	RecentCloses          = 8192   // closed connections that each loop keeps, for each of three kinds of close
+	CloseReason           = 123    // bytes of a close reason that are kept, as in a close frame
+	ClientNames           = 4096   // distinct client names among the sessions of one loop
 
 	TraceDefault = time.Minute
 	TraceMax     = time.Hour
@@ -37,8 +37,8 @@ const (
 // The debug archive. docs/reference/admin-api.md lists these too.
 const (
 	DebugCPUProfile  = 2 * time.Second
-	DebugCollect     = 8 * time.Second // for one node's files; above AnswerTimeout, so that a failed status gives its own cause
-	DebugStatusNodes = 3               // that add their status, besides the asked node; each status asks every member
-	DebugLogBytes    = 512 << 10       // of recent log lines on a node; slow sends get as much again
+	DebugCollect     = 8 * time.Second // time to collect one node's files; above AnswerTimeout, so that a failed status reports its own cause
+	DebugStatusNodes = 3               // nodes that add their status, besides the requested node; each status queries every member
+	DebugLogBytes    = 512 << 10       // bytes of recent log lines per node; slow sends have a second buffer of this size
 	DebugLogLine     = 16 << 10
 )

@@ -6,10 +6,10 @@ import "time"
 const (
 	SlowSend        = 500 * time.Millisecond // the default of the setting slow-send
 	SlowSendsEvery  = time.Second            // a node logs at most one line in this time
-	SlowSendsAnswer = 2 * time.Second        // for a replica to report its waits
+	SlowSendsAnswer = 2 * time.Second        // how long a replica has to report its waits
 
-	SlowWaitShare = 20                     // a leader keeps the waits that exceed this fraction of slow-send
-	SlowWaits     = 8192                   // that a node keeps; it drops the oldest
-	WaitSampling  = 5 * time.Millisecond   // between a loop's checks of what its shards wait for
-	LoopStall     = 100 * time.Millisecond // a loop that is this late for such a check has stalled
+	SlowWaitShare = 20                     // a leader records a wait that exceeds slow-send divided by this number
+	SlowWaits     = 8192                   // waits that a node keeps; it drops the oldest
+	WaitSampling  = 5 * time.Millisecond   // interval at which a loop checks what its shards are waiting for
+	LoopStall     = 100 * time.Millisecond // a loop that is this late for that check has stalled
 )

@@ -21,12 +21,12 @@ var ErrNoNode = errors.New("the cluster has no node with this number")
 // Connection is a WebSocket or an event stream that is open, or was closed recently.
 type Connection struct {
 	Node        uint16     `json:"node"`
-	User        string     `json:"user,omitempty"` // empty without a valid token, as is Device
+	User        string     `json:"user,omitempty"` // User and Device are empty if the connection has no valid token
 	Device      uint32     `json:"device,omitempty"`
 	Address     netip.Addr `json:"address,omitzero"` // absent on a Unix socket
 	Client      string     `json:"client,omitempty"` // any text that the client chose
 	Transport   string     `json:"transport"`        // websocket or stream
-	AgeSeconds  uint32     `json:"ageSeconds"`       // now, or at the close
+	AgeSeconds  uint32     `json:"ageSeconds"`       // the current age, or the age at the close
 	UnsentBytes int        `json:"unsentBytes"`      // queued in the node's memory; 0 after the close
 
 	ClosedAt time.Time `json:"closedAt,omitzero"`
@@ -36,22 +36,22 @@ type Connection struct {
 
 // Connections is the response of GET /v1/connections, or one node's part of it.
 type Connections struct {
-	Total       int          `json:"total"`                // that match the query, whatever its limit
-	Connections []Connection `json:"connections,omitzero"` // without ConnectionQuery.By
-	Counts      []Count      `json:"counts,omitzero"`      // with it
-	// Undercount is the most by which a count can be too low, because a node has left out its smallest counts.
+	Total       int          `json:"total"`                // connections that match the query, regardless of its limit
+	Connections []Connection `json:"connections,omitzero"` // set if ConnectionQuery.By is empty
+	Counts      []Count      `json:"counts,omitzero"`      // set if ConnectionQuery.By is not empty
+	// Undercount is the maximum amount by which a count can be too low, because a node has omitted its smallest counts.
 	Undercount int       `json:"undercount,omitempty"`
 	Unanswered []Failure `json:"unanswered"`
 }
 
-// Count is the number of connections that have one value in a column.
+// Count is the number of connections that have the same value in a column.
 type Count struct {
 	Value       string `json:"value"`
 	Connections int    `json:"connections"`
 }
 
-// CompareConnections puts the latest close first. Among open connections, it puts the most unsent bytes first,
-// and then the newest.
+// CompareConnections sorts the most recently closed connection first. It sorts open connections
+// by unsent bytes, largest first, and then by age, newest first.
 func CompareConnections(a, b Connection) int {
 	return cmp.Or(b.ClosedAt.Compare(a.ClosedAt), cmp.Compare(b.UnsentBytes, a.UnsentBytes), cmp.Compare(a.AgeSeconds, b.AgeSeconds))
 }
@@ -73,9 +73,9 @@ type ConnectionQuery struct {
 	User    string
 	Address netip.Addr
 	Node    uint16
-	Closed  bool   // recent closes instead of open connections
+	Closed  bool   // select recently closed connections instead of open connections
 	By      string // a column to count by, or "" for a list
-	Limit   int    // of connections or counts
+	Limit   int    // maximum number of connections or counts
 }
 
 // ParseConnectionQuery reads the parameters of GET /v1/connections. An error begins with the parameter's name.
@@ -99,7 +99,7 @@ func ParseConnectionQuery(rawQuery string) (ConnectionQuery, error) {
 func (q *ConnectionQuery) set(name, value string) error {
 	switch name {
 	case "user":
-		q.User = strings.TrimPrefix(strings.ReplaceAll(value, " ", "+"), "user:") // ids have no spaces, so that was an unescaped plus sign
+		q.User = strings.TrimPrefix(strings.ReplaceAll(value, " ", "+"), "user:") // ids contain no spaces, so a space was an unescaped plus sign
 		return ident.CheckUser(q.User)
 	case "address":
 		address, err := netip.ParseAddr(value)
@@ -116,7 +116,7 @@ func (q *ConnectionQuery) set(name, value string) error {
 		q.By = value
 		return require(slices.Contains([]string{ByAddress, ByClient, ByNode}, value), "must be address, client or node")
 	case "limit":
-		q.Limit, _ = strconv.Atoi(value) // a failure gives a number out of range
+		q.Limit, _ = strconv.Atoi(value) // a parse error yields a number that is out of range
 		return require(q.Limit >= 1 && q.Limit <= limits.ConnectionRows, fmt.Sprintf("must be a number from 1 to %d", limits.ConnectionRows))
 	}
 	return errors.New("unknown parameter; use user, address, node, closed, by and limit")

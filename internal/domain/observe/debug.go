@@ -10,12 +10,12 @@ type Manifest struct {
 	CreatedAt time.Time `json:"createdAt"`
 	// AskedNode is 0 for a node that has not joined its cluster yet.
 	AskedNode uint16 `json:"askedNode"`
-	// Versions has every member by its number, including those that did not answer.
+	// Versions maps the number of every member to its version, including members that did not respond.
 	Versions map[uint16]string `json:"versions"`
 	Missing  []Missing         `json:"missing"`
 }
 
-// Missing says why a debug archive lacks a file. Without a File, it lacks all files of the node.
+// Missing says why a debug archive lacks a file. If File is empty, the archive lacks all files of the node.
 type Missing struct {
 	Node  uint16 `json:"node"`
 	File  string `json:"file,omitempty"`

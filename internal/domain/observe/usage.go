@@ -21,7 +21,7 @@ type NodeUsage struct {
 	Node   uint16    `json:"node"`
 	Disk   Breakdown `json:"disk"`
 	Memory Breakdown `json:"memory"`
-	// ResidentBytes is the part of Memory that is in RAM, or 0 if the system does not tell.
+	// ResidentBytes is the part of Memory that is in RAM, or 0 if the system does not report it.
 	ResidentBytes int64 `json:"residentBytes"`
 }
 
@@ -37,7 +37,7 @@ type KindBytes struct {
 	Bytes int64  `json:"bytes"`
 }
 
-// BreakdownOf leaves out the kinds without bytes.
+// BreakdownOf builds a Breakdown from the bytes of each kind. It omits kinds with zero bytes.
 func BreakdownOf(kinds map[string]int64) (b Breakdown) {
 	for kind, bytes := range kinds {
 		if bytes > 0 {
@@ -50,7 +50,7 @@ func BreakdownOf(kinds map[string]int64) (b Breakdown) {
 	return b
 }
 
-// Mailbox is what waits for one user's devices.
+// Mailbox describes the entries that are queued for one user's devices.
 type Mailbox struct {
 	User    string `json:"user"`
 	Shard   uint32 `json:"shard"`
@@ -58,14 +58,14 @@ type Mailbox struct {
 	Bytes   int64  `json:"bytes"`
 }
 
-// LargestMailboxes returns the n largest, each user once. It reorders the list.
+// LargestMailboxes returns the n largest mailboxes, at most one per user. It reorders the list.
 func LargestMailboxes(list []Mailbox, n int) []Mailbox {
 	slices.SortFunc(list, func(a, b Mailbox) int { return cmp.Or(cmp.Compare(a.User, b.User), cmp.Compare(b.Bytes, a.Bytes)) })
 	list = slices.CompactFunc(list, func(a, b Mailbox) bool { return a.User == b.User })
 	return first(n, list, func(a, b Mailbox) int { return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), cmp.Compare(a.User, b.User)) })
 }
 
-// Add joins another node's part.
+// Add merges another node's part of the response into u.
 func (u *Usage) Add(node uint16, part Usage) {
 	for _, n := range part.Nodes {
 		n.Node = node

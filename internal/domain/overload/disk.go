@@ -11,19 +11,19 @@ import (
 // DiskLevel says how near a disk is to its reserve. The values are sent to other nodes.
 type DiskLevel uint32
 
-// While webhook events pile up, users' sends are refused from DiskLow on. The backend's sends are refused
-// later, because a receiver that has returned may finish an event only once it has sent its reply.
+// While webhook events pile up, users' sends are refused at DiskLow and above. The backend's sends are refused only
+// at DiskCritical, because a recovered webhook receiver may need to send a reply before it can finish an event.
 const (
 	DiskFine DiskLevel = iota
 	DiskLow
 	DiskCritical
 )
 
-// recoveryRoom is the space above the reserve at which a disk is low. Deleting the delivered events
-// takes log entries and checkpoints, and only a later erasure pass returns their space.
+// recoveryRoom is the free space above the reserve at which a disk becomes DiskLow. Deleting delivered
+// events needs space for log entries and checkpoints, and only a later erasure pass frees the events' space.
 const recoveryRoom = 512 << 20
 
-// DiskLevelOf returns the level of a disk with so many free bytes.
+// DiskLevelOf returns the level of a disk with the given number of free bytes.
 func DiskLevelOf(free, reserve int64) DiskLevel {
 	switch spare := free - reserve; {
 	case spare < recoveryRoom/2:
@@ -37,13 +37,13 @@ func DiskLevelOf(free, reserve int64) DiskLevel {
 // diskRetry is the shortest delay before the retry of a send that was refused for lack of space.
 const diskRetry = 5 * time.Second
 
-// SetDiskLevel makes the Limiter refuse the sends that the level leaves no room for.
+// SetDiskLevel sets the disk level, which decides which sends the Limiter refuses for lack of space.
 func (l *Limiter) SetDiskLevel(level DiskLevel) { l.disk.Store(uint32(level)) }
 
 // DiskLevel returns the level that was set last.
 func (l *Limiter) DiskLevel() DiskLevel { return DiskLevel(l.disk.Load()) }
 
-// refusal returns the error of a send that the level leaves no room for, or nil.
+// refusal returns the error with which a send is refused at this disk level, or nil if the send is allowed.
 func (level DiskLevel) refusal(m Send) *nodepb.Fault {
 	if level == DiskFine || level == DiskLow && m.ByBackend {
 		return nil

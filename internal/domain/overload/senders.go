@@ -9,7 +9,7 @@ const allowance = 4
 type Send struct {
 	From, To  string
 	ToGroup   bool
-	ByBackend bool // it is a call of the server API
+	ByBackend bool // the send comes from the server API
 }
 
 // senders remembers the accepted sends of this second and the last, which bounds its size.

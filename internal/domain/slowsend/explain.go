@@ -10,37 +10,37 @@ import (
 // Leg is what the replicas of one shard know about a send.
 type Leg struct {
 	Shard  uint32
-	Leader uint16 // as the gateway knows it now, or 0
+	Leader uint16 // the current leader as far as the gateway knows, or 0
 	Waits  []Wait // on the gateway's clock
 	// Unanswered are the replicas that have not reported their waits.
 	Unanswered []uint16
 }
 
-// Explanation says where the time of a send went.
+// Explanation breaks down the latency of a send.
 type Explanation struct {
-	Times map[Part]time.Duration // add up to the send's time
-	Cause Part                   // the longest of them
+	Times map[Part]time.Duration // the parts add up to the send's latency
+	Cause Part                   // the longest part
 
-	// Where the longest delay of that part was.
+	// Shard, Leader and Peers locate the longest delay within Cause.
 	Shard  uint32
 	Leader uint16
 	Peers  Peers // the nodes that were waited for; none for a delay on the gateway
 }
 
-// delay is a stretch of a send's time.
+// delay is one interval of a send's latency.
 type delay struct {
 	Wait
 	took time.Duration
 }
 
-// A request to an actor waits for the batch in flight, and then for its own. Other batches of
-// that time did not hold it up. A REST send makes up to three requests to the sender's actor.
+// A request to an actor waits for the batch in flight, and then for its own batch. No other batch in that
+// period can have delayed the request. A REST send makes up to three requests to the sender's actor.
 const (
 	batchesOfRequest = 2
 	senderRequests   = 3
 )
 
-// Explain splits the time of a send. The sender's leg is empty unless Send.From is set.
+// Explain splits the latency of a send into its parts. The sender's leg is empty unless Send.From is set.
 func Explain(s Send, sender, recipient Leg) Explanation {
 	forwarded := cmp.Or(s.Forwarded, s.Ended)
 	onGateway := Wait{Part: Hook, Shard: recipient.Shard, Node: recipient.Leader}
@@ -65,8 +65,8 @@ func Explain(s Send, sender, recipient Leg) Explanation {
 	return e
 }
 
-// split divides the time that a send spent on this leg, between two times, among the leg's waits.
-// What they do not explain counts as the queue before the leader.
+// split divides the time that a send spent on this leg, between from and to, among the leg's
+// waits. Time that no wait explains counts as queueing in front of the leader.
 func (l Leg) split(s Send, from, to time.Time, spent time.Duration, batches int) (all []delay) {
 	for _, d := range l.delays(from, to, batches) {
 		if d.Shard = l.Shard; d.Part != Replication {
@@ -77,7 +77,7 @@ func (l Leg) split(s Send, from, to time.Time, spent time.Duration, batches int)
 		all = append(all, d)
 	}
 
-	// After a failover the leader is a new one, which has not caused the delay.
+	// After a failover, the current leader is new and did not cause the delay.
 	rest := delay{Wait{Part: Queue, Shard: l.Shard, Node: l.Leader}, spent}
 	if mayBeNew := s.Retried || len(l.Unanswered) > 0; !mayBeNew || slices.Contains(l.Unanswered, l.Leader) {
 		rest.Peers = Peers{l.Leader}
@@ -106,7 +106,7 @@ func (l Leg) delays(from, to time.Time, batches int) []delay {
 			continue
 		}
 		d := delay{w, w.within(from, to)}
-		for _, load := range loads { // while its actor loads, a send is in no batch
+		for _, load := range loads { // a send is in no batch while its actor is loading
 			d.took -= w.within(later(from, load.Began), earlier(to, load.Ended))
 		}
 		if key := (batch{w.Node, w.Batch}); d.took > 0 {

@@ -1,9 +1,9 @@
 // Package slowsend finds a node's slowest send, and explains where its time went.
 //
-// A send carries no trace, because a fast send must cost nothing, and a send that times out would never
-// bring its trace back. Instead, the gateway records when a slow [Send] began and ended, and each leader
-// records its own long [Wait]s. [Explain] lays one over the other. Package node/internal/observer fetches the
-// waits from the shard's replicas, and writes the log line.
+// A send carries no trace, because a fast send must cost nothing, and a send that times out would
+// never bring its trace back. Instead, the gateway records when a slow [Send] began and ended, and
+// each leader records its own long [Wait]s. [Explain] matches the waits against the send's interval.
+// Package node/internal/observer fetches the waits from the shard's replicas, and writes the log line.
 package slowsend
 
 import (
@@ -18,17 +18,17 @@ import (
 // Send is a send as its gateway has seen it.
 type Send struct {
 	To string // a user or a group
-	// From is set for a REST send, which asks the sender's actor before it is forwarded.
+	// From is set for a REST send, which makes requests to the sender's actor before the send is forwarded.
 	From    string
 	Outcome string
 	// Forwarded is when the send first left for the recipient's actor, or zero if it never did.
 	Began, Forwarded, Ended time.Time
-	Hook                    time.Duration // for the rules and the before-send hook
-	// Retried means that a session has held or repeated the send, because a shard was changing its leader.
+	Hook                    time.Duration // time spent in the rules and the before-send hook
+	// Retried means that a session has delayed or retried the send because of a leader change.
 	Retried bool
 }
 
-// Took returns the send's whole time.
+// Took returns the send's total latency.
 func (s Send) Took() time.Duration { return s.Ended.Sub(s.Began) }
 
 // Outcomes of a Send, besides the code of an error.
@@ -48,21 +48,21 @@ func OutcomeOf(f *nodepb.Fault) string {
 	return f.GetCode()
 }
 
-// Recorder holds a node's slowest send and its recent waits. Any goroutine may call it.
-// A nil Recorder finds no send slow, and ignores loads.
+// Recorder holds a node's slowest send and its recent waits. Any goroutine may call it. A nil
+// Recorder considers no send slow, and ignores loads.
 type Recorder struct {
 	threshold atomic.Int64
 	noted     chan struct{}
 
 	mu      sync.Mutex
 	slowest Send
-	count   int // of slow sends since Take
+	count   int // slow sends since the last Take
 	latest  map[waiter]Wait
 	past    []Wait // a ring of limits.SlowWaits, which drops the oldest
 	oldest  int    // index in past, once the ring is full
 }
 
-// NewRecorder returns a Recorder that needs SetThreshold.
+// NewRecorder returns a Recorder. The caller must call SetThreshold before using it.
 func NewRecorder() *Recorder {
 	return &Recorder{noted: make(chan struct{}, 1), latest: map[waiter]Wait{}}
 }

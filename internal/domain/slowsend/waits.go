@@ -6,7 +6,7 @@ import (
 	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
-// Part is a part of a send's time.
+// Part is a component of a send's latency.
 type Part string
 
 // The parts. The time that no other part explains counts as Queue.
@@ -21,32 +21,32 @@ const (
 // Parts lists all parts.
 var Parts = []Part{Queue, Load, Hook, Sync, Replication}
 
-// Wait is a time in which a shard's leader held up sends. An actor waited for its rows (Load), a batch waited
-// for the log or the followers (Sync, Replication), or the shard's loop did not run (Queue).
-// Its JSON is part of the protocol between nodes.
+// Wait is an interval in which a shard's leader delayed sends. An actor waited for its rows
+// (Load), a batch waited for the log or the followers (Sync, Replication), or the shard's loop
+// did not run (Queue). The JSON form of a Wait is part of the protocol between nodes.
 type Wait struct {
 	Part  Part      `json:"part"`
 	Shard uint32    `json:"-"`
-	Actor string    `json:"-"`     // of a Load
+	Actor string    `json:"-"`     // set for a Load
 	Batch uint64    `json:"batch"` // tells a leader's batches apart
-	Peers Peers     `json:"peers"` // of a Replication: the followers that had not answered
+	Peers Peers     `json:"peers"` // for a Replication, the followers that had not responded
 	Began time.Time `json:"began"`
 	Ended time.Time `json:"ended"` // zero while a load runs
 
 	Node uint16 `json:"-"` // the leader; set by the node that has fetched the wait
 }
 
-// Peers are node numbers, followed by zeros. An array takes no allocation.
+// Peers holds node numbers, padded with zeros. It is an array so that it needs no allocation.
 type Peers [4]uint16
 
-// waiter is an actor, or with an empty actor the shard itself.
+// waiter identifies an actor, or the shard itself if actor is empty.
 type waiter struct {
 	shard uint32
 	actor string
 }
 
-// Extend records a stretch of a shard's wait. It joins the stretches of one batch and part.
-// It calls peers only for a Replication that is long enough to be kept.
+// Extend records one interval of a shard's wait, and merges consecutive intervals of the same
+// batch and part. It calls peers only for a Replication wait that is long enough to be kept.
 func (r *Recorder) Extend(w Wait, peers func() Peers) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -101,7 +101,8 @@ func (r *Recorder) keep(w Wait) {
 	}
 }
 
-// Waits returns the long waits of an actor and of its shard between two times, including those that go on.
+// Waits returns the long waits of an actor and of its shard between two times, including waits
+// that are still in progress.
 func (r *Recorder) Waits(shard uint32, actor string, since, now time.Time) (found []Wait) {
 	add := func(w Wait) {
 		if w.Part == Load && w.Ended.IsZero() {

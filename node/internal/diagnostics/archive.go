@@ -14,11 +14,12 @@ import (
 	"github.com/rookery-im/rookery/internal/domain/observe"
 )
 
-// fileName matches the names in a bundle. A path from another node could leave its folder when the archive is unpacked.
+// fileName matches the valid file names in a bundle. Without this check, a path from another node
+// could escape its directory when the archive is unpacked.
 var fileName = regexp.MustCompile(`^[a-z-]+\.[a-z]+$`)
 
-// Merge returns the archive: a folder for each bundle, by its node's number, and the manifest.
-// The view is nil on a node that has not joined yet.
+// Merge returns the archive: a directory for each bundle, named after the node's number, and the
+// manifest. The view is nil on a node that has not joined yet.
 func Merge(view *control.View, asked uint16, bundles map[uint16]Bundle, unanswered []observe.Failure) ([]byte, error) {
 	manifest := observe.Manifest{CreatedAt: time.Now().UTC(), AskedNode: asked, Versions: map[uint16]string{}, Missing: []observe.Missing{}}
 	if view != nil {

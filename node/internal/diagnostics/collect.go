@@ -1,8 +1,8 @@
 // Package diagnostics builds the debug archive, which an operator attaches to a bug report.
 //
-// Each node collects its own files into a Bundle, without depending on its event loops, its disk or a leader.
-// The node that was asked merges the bundles. The archive is meant for strangers, so the node
-// that writes a text also redacts it.
+// Each node collects its own files into a Bundle, without depending on its event loops, its disk
+// or a leader. The node that was asked merges the bundles. The archive is meant to be shared with
+// outsiders, so each node redacts its own files.
 package diagnostics
 
 import (
@@ -37,7 +37,7 @@ type Collector struct {
 
 // Bundle is one node's part of the archive. Its JSON is part of the protocol between nodes.
 type Bundle struct {
-	// Zip holds the files. They stay compressed while the asked node keeps the bundles of all nodes.
+	// Zip holds the files. They stay compressed while the node that builds the archive holds the bundles of all nodes.
 	Zip     []byte            `json:"zip"`
 	Missing []observe.Missing `json:"missing"`
 }
@@ -53,7 +53,7 @@ type content struct {
 
 var errHung = fmt.Errorf("not collected within %v", limits.DebugCollect)
 
-// Collect runs all sources at once, and reports those that fail or hang as missing.
+// Collect runs all sources concurrently, and reports the sources that fail or hang as missing.
 func (c Collector) Collect(ctx context.Context, withStatus bool) (Bundle, error) {
 	ctx, cancel := context.WithTimeout(ctx, limits.DebugCollect)
 	defer cancel()
@@ -96,7 +96,8 @@ func (c Collector) Collect(ctx context.Context, withStatus bool) (Bundle, error)
 	return bundle, err
 }
 
-// start runs a source in a goroutine that nobody joins, because the source may wait for the lock of a part that hangs.
+// start runs a source in a goroutine that nothing waits for, because the source may wait for the
+// lock of a part that hangs.
 func start(ctx context.Context, s source) <-chan content {
 	done := make(chan content, 1)
 	go func() {
@@ -107,7 +108,8 @@ func start(ctx context.Context, s source) <-chan content {
 	return done
 }
 
-// await returns a finished source's content even after the deadline, which an earlier source may have used up.
+// await waits for a source's content. It returns the content of a finished source even after the
+// deadline, because an earlier source may have used up the time.
 func await(ctx context.Context, done <-chan content) content {
 	select {
 	case c := <-done:

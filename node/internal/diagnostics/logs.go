@@ -18,8 +18,8 @@ var slowSendMark = []byte(` msg="slow sends"`)
 // other lines cannot evict them. The zero value is ready for use by any goroutine.
 type Logs struct{ general, slowSends ring }
 
-// Tee returns a logger that also writes to l, whatever the level of log. l gets no debug lines,
-// because those quote what clients have sent.
+// Tee returns a logger that writes to both log and l. l receives lines regardless of log's level,
+// except for debug lines, which quote what clients have sent.
 func (l *Logs) Tee(log *slog.Logger) *slog.Logger {
 	recent := slog.NewTextHandler(l, &slog.HandlerOptions{Level: slog.LevelInfo})
 	return slog.New(slog.NewMultiHandler(recent, log.Handler())) // the node's own output may block
@@ -45,7 +45,7 @@ type ring struct {
 func (r *ring) add(line []byte) {
 	kept := string(line)
 	if len(line) > limits.DebugLogLine {
-		// The redactor would not recognize a part of an address, so the cut is between words.
+		// Cut between words, because the redactor would not recognize a partial address.
 		lastSpace := bytes.LastIndexByte(line[:limits.DebugLogLine], ' ')
 		kept = string(line[:lastSpace+1]) + "(truncated)\n"
 	}

@@ -17,11 +17,11 @@ var (
 	ipv6 = regexp.MustCompile(`(?i)([0-9a-f]{1,4}:){7,}[0-9a-f]{1,4}|([0-9a-f]{1,4}(:[0-9a-f]{1,4})*)?::([0-9a-f]{1,4}(:[0-9a-f]{1,4})*)?`)
 )
 
-// redactor removes from a text what an operator's own log may show, but a stranger must not see. It works
-// on the finished text, so it also covers the errors of libraries, and log lines that are added later.
+// redactor removes information that may appear in an operator's own log, but that outsiders must not see. It works
+// on the finished text, so it also covers errors from libraries, and log lines that are added in the future.
 type redactor struct{ allowedAddresses []string }
 
-// newRedactor allows the addresses of the cluster's members. The view may be nil.
+// newRedactor returns a redactor that keeps the addresses of the cluster's members. The view may be nil.
 func newRedactor(view *control.View) redactor {
 	allowed := []string{"0.0.0.0", "127.0.0.1", "::", "::1"}
 	if view != nil {
@@ -35,7 +35,7 @@ func newRedactor(view *control.View) redactor {
 }
 
 // redact hides every IP address that is not allowed, and all of a URL but its scheme and host.
-// Package redact keeps short path segments, which can be tokens too.
+// Package redact is not enough here: it keeps short path segments, which can also be tokens.
 func (r redactor) redact(text string) string {
 	text = urlPattern.ReplaceAllStringFunc(text, func(url string) string {
 		parts := urlPattern.FindStringSubmatch(url)

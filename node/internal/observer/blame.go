@@ -14,8 +14,8 @@ import (
 // No actor is in that shard.
 const OwnStalls = placement.Control
 
-// stallShare is the fraction of a send's queue time for which a leader must have stalled to be blamed.
-// The rest can be the election or the retry that the stall has caused.
+// stallShare sets when a leader is blamed: it must have stalled for more than 1/stallShare of a
+// send's queue time. The rest of that time can be the election or the retry that the stall caused.
 const stallShare = 4
 
 // leg adds the gateway's knowledge of a shard's leaders to what the replicas have reported.
@@ -24,9 +24,9 @@ type leg struct {
 	succession route.Succession
 }
 
-// explainSend is slowsend.Explain, corrected for the gateway's own stalls and for changes of leader.
+// explainSend is slowsend.Explain, corrected for the gateway's own stalls and for leader changes.
 func explainSend(s slowsend.Send, ownStalls []slowsend.Wait, sender, recipient leg) slowsend.Explanation {
-	// A stalled gateway cannot read the hook's response, so that time is not the hook's.
+	// A stalled gateway cannot read the hook's response, so the stall does not count as hook time.
 	hookEnded := cmp.Or(s.Forwarded, s.Ended)
 	stalledInHook := covered(ownStalls, hookEnded.Add(-s.Hook), hookEnded)
 	rest := s
@@ -55,7 +55,7 @@ func explainSend(s slowsend.Send, ownStalls []slowsend.Wait, sender, recipient l
 	return e
 }
 
-// failedLeaders returns the nodes that stalled as the shard's leader during a send, or that were replaced during it.
+// failedLeaders returns the shard's leaders that stalled or were replaced during a send.
 func (l leg) failedLeaders(s slowsend.Send, queue time.Duration) (nodes []uint16) {
 	for _, w := range l.Waits {
 		if w.Part == slowsend.Queue && covered([]slowsend.Wait{w}, s.Began, s.Ended) > queue/stallShare {
@@ -70,11 +70,11 @@ func (l leg) failedLeaders(s slowsend.Send, queue time.Duration) (nodes []uint16
 	return distinct(nodes)
 }
 
-// covered returns how much of the time between from and to lies in some wait. Waits may overlap,
-// because each loop records a pause of the process.
+// covered returns how much of the time between from and to is covered by at least one wait. Waits
+// may overlap, because each loop records a pause of the process.
 func covered(waits []slowsend.Wait, from, to time.Time) (total time.Duration) {
 	byBegin := func(a, b slowsend.Wait) int { return a.Began.Compare(b.Began) }
-	var counted time.Duration // since from
+	var counted time.Duration // the offset from the time from up to which waits are counted
 	for _, w := range slices.SortedFunc(slices.Values(waits), byBegin) {
 		begin, end := max(counted, w.Began.Sub(from)), min(to.Sub(from), w.Ended.Sub(from))
 		if end > begin {

@@ -12,7 +12,7 @@ import (
 	"github.com/rookery-im/rookery/internal/domain/observe"
 )
 
-// Connections lists or counts the connections of all nodes, or of the one that the query names.
+// Connections lists or counts the connections of all nodes, or of the node that the query selects.
 func (o *Observer) Connections(ctx context.Context, q observe.ConnectionQuery) (observe.Connections, error) {
 	view := o.cfg.View()
 	if view == nil {
@@ -24,7 +24,7 @@ func (o *Observer) Connections(ctx context.Context, q observe.ConnectionQuery) (
 	}
 
 	ofNode := q
-	if q.By != "" { // a value that is spread over the nodes can be the largest in sum
+	if q.By != "" { // a value with small counts on each node can still have the largest total
 		ofNode.Limit = max(q.Limit, limits.ConnectionCounts)
 	}
 	answers, failures, err := askMembers(ctx, o, members, 0, func(ctx context.Context, s source) (observe.Connections, error) {
@@ -90,7 +90,7 @@ type tally struct {
 	total     int
 	rows      ranking[observe.Connection]
 	byText    map[string]int
-	byAddress map[[16]byte]int32 // without pointers, because it can have a million entries
+	byAddress map[[16]byte]int32 // contains no pointers, because the map can have a million entries
 }
 
 func newTally(q observe.ConnectionQuery) *tally {
@@ -122,7 +122,7 @@ func (t *tally) add(batch []observe.Connection) {
 	}
 }
 
-// result also returns the largest count that the query's limit has cut off.
+// result returns the response, and the largest count that the query's limit has cut off.
 func (t *tally) result() (_ observe.Connections, largestOmitted int) {
 	if t.query.By == "" {
 		return observe.Connections{Total: t.total, Connections: t.rows.first()}, 0
@@ -142,12 +142,12 @@ func (t *tally) result() (_ observe.Connections, largestOmitted int) {
 	return observe.Connections{Total: t.total, Counts: counts}, largestOmitted
 }
 
-// ranking finds the first items in an order, and holds at most twice that many.
+// ranking finds the first limit items in sort order, and stores at most twice that many.
 type ranking[T any] struct {
 	limit   int
 	compare func(a, b T) int
 	items   []T
-	full    bool // items begins with limit sorted ones
+	full    bool // the first limit elements of items are sorted
 }
 
 func (r *ranking[T]) add(item T) {
@@ -159,7 +159,7 @@ func (r *ranking[T]) add(item T) {
 	}
 }
 
-// first never returns nil, which JSON would leave out.
+// first returns the top items. The result is never nil, because JSON would omit a nil slice.
 func (r *ranking[T]) first() []T {
 	if r.items == nil {
 		return []T{}

@@ -11,7 +11,7 @@ import (
 	"github.com/rookery-im/rookery/node/internal/diagnostics"
 )
 
-// debugPath is where a node serves its diagnostics.Bundle to the others.
+// debugPath is where a node serves its diagnostics.Bundle to other nodes.
 const debugPath = "/actors/debug"
 
 // Debug returns the debug archive of all nodes that answer.
@@ -44,7 +44,8 @@ func (o *Observer) Debug(ctx context.Context) ([]byte, error) {
 	return diagnostics.Merge(view, self.Number, bundles, failures)
 }
 
-// collectForPeer adds the status only on the first members. From every node, it would cost a report for each pair of nodes.
+// collectForPeer collects this node's bundle for another node. Only the first limits.DebugStatusNodes
+// members include the status. If every node included it, each pair of nodes would exchange a report.
 func (o *Observer) collectForPeer(ctx context.Context) (diagnostics.Bundle, error) {
 	position := 0
 	if view := o.cfg.View(); view != nil {

@@ -16,7 +16,7 @@ type local struct {
 	tracer      *observe.Tracer
 	stuck       func() error
 	walk        func(ctx context.Context, closed bool, visit func([]observe.Connection)) error
-	inspections chan struct{} // slots, because inspections share the store's readers with actors, and listings the loops
+	inspections chan struct{} // a semaphore: inspections compete with actors for the store's readers, and listings for the loops
 }
 
 // Measure fails during an endless step. Only steps that end are counted, so the node would look idle.

@@ -35,8 +35,8 @@ type Config struct {
 	Meter  *observe.Meter
 	Shards Shards
 	View   func() *control.View
-	// Connections passes this node's open connections, or its recent closes, to visit. It may call visit
-	// concurrently, and reuses each batch.
+	// Connections passes this node's open connections, or its recently closed connections, to visit.
+	// It may call visit concurrently, and reuses each batch.
 	Connections func(ctx context.Context, closed bool, visit func([]observe.Connection)) error
 	// Stuck returns an error that names the actor, while a step on this node does not end.
 	Stuck func() error
@@ -46,7 +46,7 @@ type Config struct {
 	Usage func(context.Context) (observe.Usage, error)
 	// SlowSends has this node's slow sends and long waits.
 	SlowSends *slowsend.Recorder
-	// Succession returns a shard's latest change of leader.
+	// Succession returns a shard's latest leader change.
 	Succession func(ctx context.Context, shard uint32) route.Succession
 	// Call gets a path from another node's Handler.
 	Call func(ctx context.Context, node, path string) (io.ReadCloser, error)

@@ -140,7 +140,7 @@ func explain(err error) string {
 		return "no answer in time"
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		return "the connection to it was closed"
-	case errors.Is(err, fs.ErrNotExist): // it answered 404
+	case errors.Is(err, fs.ErrNotExist): // the node responded with 404
 		return "its version is too old for this request"
 	case errors.Is(err, peer.ErrNoTunnel), errors.Is(err, peer.ErrUnknown):
 		return "it is unreachable"

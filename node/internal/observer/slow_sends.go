@@ -17,7 +17,7 @@ import (
 	"github.com/rookery-im/rookery/internal/domain/slowsend"
 )
 
-// LogSlowSends writes the line "slow sends" for each second that had some, until ctx ends.
+// LogSlowSends logs the line "slow sends" for each second that had a slow send, until ctx is done.
 func (o *Observer) LogSlowSends(ctx context.Context, log *slog.Logger) {
 	for {
 		select {
@@ -38,7 +38,8 @@ func (o *Observer) LogSlowSends(ctx context.Context, log *slog.Logger) {
 	}
 }
 
-// describeSend returns the attributes of the log line. They name no user, because operators attach the line to bug reports.
+// describeSend returns the attributes of the log line. They identify no user, because operators
+// attach the line to bug reports.
 func (o *Observer) describeSend(ctx context.Context, view *control.View, s slowsend.Send) []any {
 	ctx, cancel := context.WithTimeout(ctx, limits.SlowSendsAnswer)
 	defer cancel()
@@ -73,7 +74,7 @@ func (o *Observer) describeSend(ctx context.Context, view *control.View, s slows
 	return append(attrs, "outcome", s.Outcome, "to", to, "via", via)
 }
 
-// appendNodes adds an attribute that lists node numbers, unless all are 0.
+// appendNodes adds an attribute that lists node numbers, unless all the numbers are 0.
 func appendNodes(attrs []any, key string, numbers []uint16) []any {
 	var texts []string
 	for _, n := range distinct(numbers) {
@@ -90,8 +91,8 @@ func distinct(numbers []uint16) []uint16 {
 	return slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(numbers))), func(n uint16) bool { return n == 0 })
 }
 
-// fetchLeg collects the waits of an actor since some time.
-// It asks every replica, because the leader may have changed during the send.
+// fetchLeg collects the waits of an actor since the given time. It asks every replica, because
+// the leader may have changed during the send.
 func (o *Observer) fetchLeg(ctx context.Context, view *control.View, actor string, since time.Time) (leg leg) {
 	leg.Shard = placement.ShardOf(actor, view.Shards)
 	leg.succession = o.cfg.Succession(ctx, leg.Shard)
@@ -114,7 +115,7 @@ func (o *Observer) fetchLeg(ctx context.Context, view *control.View, actor strin
 	return leg
 }
 
-// fetchWaits returns a node's waits of the last period, on this node's clock.
+// fetchWaits returns a member's waits during the last period, converted to this node's clock.
 func (o *Observer) fetchWaits(ctx context.Context, m control.Member, actor string, period time.Duration) (_ []slowsend.Wait, err error) {
 	var r waitsReport
 	if period += limits.SlowSendsAnswer; m.Node == o.cfg.Node {

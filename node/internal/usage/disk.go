@@ -17,21 +17,22 @@ import (
 	"github.com/rookery-im/rookery/persistence/store"
 )
 
-// measureDisk adds up the files of the data directory. It divides the store's tables as their samples say.
+// measureDisk adds up the files of the data directory. It divides the size of the store's tables
+// among kinds in proportion to samples.
 func (m *Meter) measureDisk(samples map[string]int64) observe.Breakdown {
 	kinds := map[string]int64{"media files": m.MediaBytes()}
-	for _, folder := range []string{"tmp", "uploads"} { // the stored files may be millions
+	for _, folder := range []string{"tmp", "uploads"} { // skip the stored files, of which there may be millions
 		walk(filepath.Join(m.Media, folder), func(_ string, bytes int64) { kinds["unfinished uploads"] += bytes })
 	}
 
 	var tables int64
-	parts, _ := os.ReadDir(m.Data) // the status reports a directory that is gone
+	parts, _ := os.ReadDir(m.Data) // the status already reports a missing directory
 	for _, part := range parts {
 		path := filepath.Join(m.Data, part.Name())
 		if path == m.Media {
 			continue
 		}
-		folder, _, _ := strings.Cut(part.Name(), "-") // each further loop has log-N and store-N
+		folder, _, _ := strings.Cut(part.Name(), "-") // each additional loop has log-N and store-N
 		walk(path, func(name string, bytes int64) {
 			switch {
 			case folder == "log":
@@ -49,12 +50,13 @@ func (m *Meter) measureDisk(samples map[string]int64) observe.Breakdown {
 	return observe.BreakdownOf(kinds)
 }
 
-// walk visits the files at or below path, which may be a link to another disk. It skips those that vanish meanwhile.
+// walk visits the files at or below path, which may be a symlink to another disk. It skips files
+// that are deleted during the walk.
 func walk(path string, visit func(name string, bytes int64)) {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target
 	}
-	_ = filepath.Walk(path, func(name string, info fs.FileInfo, err error) error { // the function returns no error
+	_ = filepath.Walk(path, func(name string, info fs.FileInfo, err error) error { // the callback never returns an error
 		if err == nil && !info.IsDir() {
 			visit(name, allocated(info))
 		}
@@ -65,7 +67,7 @@ func walk(path string, visit func(name string, bytes int64)) {
 // tableSamples is what the indexes of the stores' tables show.
 type tableSamples struct {
 	kinds     map[string]int64
-	mailboxes []observe.Mailbox // the largest, by their bytes in the tables; these may include deleted entries
+	mailboxes []observe.Mailbox // the largest mailboxes by their bytes in the tables, which may include deleted entries
 }
 
 func sampleTables(stores []*store.Store) tableSamples {

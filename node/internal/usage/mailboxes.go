@@ -10,8 +10,8 @@ import (
 	"github.com/rookery-im/rookery/persistence/mailbox"
 )
 
-// findMailboxes returns the largest mailboxes, with an error if it has not counted all. A large store cannot be read
-// in time, so it begins with the candidates that look largest in the tables.
+// findMailboxes returns the largest mailboxes, and an error if it could not count every mailbox. A large store
+// cannot be read within the time limit, so the search begins with the candidates that look largest in the tables.
 func findMailboxes(ctx context.Context, shards map[uint32]Scan, candidates []observe.Mailbox) ([]observe.Mailbox, error) {
 	largest := ranking{most: limits.UsageMailboxes}
 	var errs []error
@@ -26,8 +26,8 @@ func findMailboxes(ctx context.Context, shards map[uint32]Scan, candidates []obs
 	return largest.list(), errors.Join(errs...)
 }
 
-// countEntries ranks one user's mailbox or, without a user, all of the shard. It reads in short steps,
-// because actors wait for the same workers.
+// countEntries counts and ranks one user's mailbox, or all mailboxes of the shard if user is
+// empty. It reads in short steps, because actors wait for the same workers.
 func countEntries(ctx context.Context, scan Scan, user string, largest *ranking) error {
 	defer largest.finishMailbox()
 	actor, rest := user, []byte{byte(mailbox.Entry)}
@@ -61,7 +61,7 @@ func countEntries(ctx context.Context, scan Scan, user string, largest *ranking)
 	return nil
 }
 
-// ranking keeps the largest mailboxes, given the entries of one mailbox after another.
+// ranking keeps the largest mailboxes. It must receive the entries grouped by mailbox.
 type ranking struct {
 	most    int
 	kept    []observe.Mailbox

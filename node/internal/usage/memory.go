@@ -11,8 +11,8 @@ import (
 	"github.com/rookery-im/rookery/internal/domain/observe"
 )
 
-// measureMemory divides the memory of the process. It runs a garbage collection, because only that tells
-// live objects from garbage, and brings the heap profile up to date.
+// measureMemory breaks down the memory of the process by kind. It runs a garbage collection,
+// because only a collection separates live objects from garbage and updates the heap profile.
 func measureMemory() (_ observe.Breakdown, resident int64) {
 	class := func(name string) int64 { return runtimeBytes("/memory/classes/" + name) }
 	total, objects := class("total")-class("heap/released"), class("heap/objects")
@@ -53,7 +53,7 @@ func sampleHeap() map[string]int64 {
 
 	kinds := map[string]int64{}
 	for _, r := range records[:n] {
-		// The profile has an object with a chance that grows with the object's size.
+		// The profile samples an object with a probability that grows with the object's size.
 		size := float64(r.InUseBytes()) / float64(max(1, r.InUseObjects()))
 		if chance := -math.Expm1(-size / float64(runtime.MemProfileRate)); chance > 0 {
 			kinds[kindOfAllocation(r.Stack())] += int64(float64(r.InUseBytes()) / chance)
@@ -78,8 +78,8 @@ func kindOfAllocation(stack []uintptr) string {
 	return other
 }
 
-// allocators names the kinds of the heap by the functions that allocate them. The first matching prefix applies.
-// Helpers such as slabs, trees and decoders are left out, so that their callers decide.
+// allocators maps allocating functions to kinds of heap memory. The first matching prefix applies.
+// Helpers such as slabs, trees and decoders are left out, so that their callers determine the kind.
 var allocators = []struct{ prefix, kind string }{
 	{"persistence/store.(*Cache)", "row cache"},
 	{"persistence/store.(*excerpt)", "row cache"},

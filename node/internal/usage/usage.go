@@ -1,7 +1,7 @@
 // Package usage measures what fills one node's disk and memory, and finds its largest mailboxes.
 //
-// It keeps no counters, so it costs nothing until an operator asks. It reads what exists anyway: the sizes
-// of files, the indexes of the store's tables, and Go's heap profile. A loop only hands reads to its workers.
+// It keeps no counters, so it costs nothing until an operator asks. It reads what exists anyway: the sizes of files,
+// the indexes of the store's tables, and Go's heap profile. An event loop only passes the reads to its workers.
 package usage
 
 import (
@@ -19,7 +19,7 @@ var errLoop = errors.New("one of its event loops does not respond")
 // Meter measures a node. Set all exported fields. Any goroutine may call it.
 type Meter struct {
 	Data, Media string       // directories
-	MediaBytes  func() int64 // of the stored media files
+	MediaBytes  func() int64 // the total size of the stored media files
 	Stores      []*store.Store
 	// Shards returns the shards that the node leads, by number.
 	Shards func(context.Context) (map[uint32]Scan, error)
@@ -28,8 +28,8 @@ type Meter struct {
 	running *measurement
 }
 
-// Scan passes a shard's rows to visit, from an actor's row with the given rest of its key, until visit returns false.
-// After an error, visit may still be running.
+// Scan passes a shard's rows to visit, until visit returns false. It starts at the key that
+// consists of the actor's prefix followed by rest. After an error, visit may still be running.
 type Scan func(ctx context.Context, actor string, rest []byte, visit func(key, value []byte) bool) error
 
 type measurement struct {
@@ -38,8 +38,8 @@ type measurement struct {
 	err   error
 }
 
-// Measure returns this node's part of the response. Callers share one measurement, which runs on a goroutine
-// of its own because a disk may hang.
+// Measure returns this node's part of the response. Concurrent callers share one measurement,
+// which runs on a separate goroutine because a disk may hang.
 func (m *Meter) Measure(ctx context.Context) (observe.Usage, error) {
 	m.mu.Lock()
 	if m.running == nil {
@@ -67,7 +67,7 @@ func (m *Meter) run(r *measurement) {
 
 func (m *Meter) measure() (observe.Usage, error) {
 	var node observe.NodeUsage
-	node.Memory, node.ResidentBytes = measureMemory() // first, because the rest makes garbage
+	node.Memory, node.ResidentBytes = measureMemory() // measured first, because the other measurements create garbage
 
 	tables := sampleTables(m.Stores)
 	node.Disk = m.measureDisk(tables.kinds)
@@ -82,7 +82,7 @@ func (m *Meter) measure() (observe.Usage, error) {
 	return observe.Usage{Nodes: []observe.NodeUsage{node}, Mailboxes: largest, Partial: err != nil}, nil
 }
 
-// other is the kind of what no rule explains.
+// other is the kind for bytes that no rule classifies.
 const other = "other"
 
 // apportion divides bytes among kinds in the ratio of their samples.

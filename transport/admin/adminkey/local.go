@@ -10,9 +10,9 @@ import (
 	"github.com/rookery-im/rookery/internal/atomicfile"
 )
 
-// A node without admin-token-file makes a local token, for the callers that it cannot identify. The token
-// begins with the node's admin address, so that a command sends it to no other address. Each start makes a
-// new token, because another user may have listened on the address meanwhile.
+// A node without admin-token-file generates a local token for callers that it cannot identify. The token
+// begins with the node's admin address, so that a command never sends the token to another address. The node
+// generates a new token at each start, because another user may have listened on the address meanwhile.
 
 // LocalFile returns the file of the local token in a data directory.
 func LocalFile(data string) string { return filepath.Join(data, "local-admin-token") }

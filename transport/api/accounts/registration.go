@@ -48,7 +48,7 @@ type Registrar interface {
 
 // register: POST /v1/users.
 func (a *API) register(c *rest.Call) (rest.Reply, *nodepb.Fault) {
-	mode := a.Mode() // read once, so that all steps follow one mode
+	mode := a.Mode() // read once, so that all steps use the same mode
 	switch {
 	case a.Tokens.External():
 		return rest.Reply{}, issuerOnly("registration is off")

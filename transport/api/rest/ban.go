@@ -6,8 +6,8 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// NewBan returns the request for a ban. until is the field of that name, or nil for a ban without an end.
-// note adds the end to the call's entry in the audit log.
+// NewBan returns the request for a ban. until is the value of the JSON field "until", or nil for
+// a permanent ban. NewBan calls note to add the ban's end time to the call's audit log entry.
 func NewBan(until *string, now time.Time, note func(name, value string)) (*nodepb.ManageUser, *nodepb.Fault) {
 	m := &nodepb.ManageUser{Body: &nodepb.ManageUser_Banned{Banned: true}}
 	if until == nil {
