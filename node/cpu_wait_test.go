@@ -7,11 +7,11 @@ import (
 	"github.com/rookery-im/rookery/cluster/route"
 )
 
-// A storm of logins also makes goroutines wake late, and so does one pause. Neither is a lack of CPU time.
+// A storm of logins also makes goroutines wake late, and so does a single pause. Neither counts as a lack of CPU time.
 func TestCPUWait(t *testing.T) {
 	const ms = time.Millisecond
 	for name, c := range map[string]struct {
-		late int // of the samples
+		late int // how many samples are late
 		used time.Duration
 		want route.Reading
 	}{

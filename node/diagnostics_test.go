@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// The debug archive matters most for a node whose loop hangs. That node must still show where, and ask the others.
+// The debug archive matters most for a node whose loop hangs. That node must still show where the
+// loop hangs, and collect the other nodes' files.
 func TestDebugArchiveWhileTheLoopHangs(t *testing.T) {
 	t.Parallel()
 	defer http.DefaultClient.CloseIdleConnections()

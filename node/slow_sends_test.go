@@ -32,14 +32,15 @@ const (
 	causedDelay   = 400 * time.Millisecond
 )
 
-// delayEnd returns a channel that is closed when a delay that begins now is over. Only the slowed part waits for it.
+// delayEnd returns a channel that is closed when a delay that begins now is over. Only the slowed
+// part waits for the channel.
 func delayEnd() chan struct{} {
 	end := make(chan struct{})
 	time.AfterFunc(causedDelay, func() { close(end) })
 	return end
 }
 
-// slowDisks maps a node to the delayEnd before which none of its syncs ends.
+// slowDisks maps a node to a delayEnd channel. The node's syncs block until that channel is closed.
 var slowDisks sync.Map
 
 type slowableLog struct {
@@ -236,12 +237,12 @@ func TestSlowSendsInACluster(t *testing.T) {
 		leader.first.conns.Post(func() { <-delayEnd() })
 	}))
 
-	// The gateway is a slow follower too, and does not call itself a peer.
+	// The gateway is a slow follower too, and does not list itself as a peer.
 	lines.expect(t, fmt.Sprintf("cause=replication to=group leader=%d peer=%d", leader.dir.Number(), followers[1].dir.Number()),
 		ann.bySocket(ann.group, func() { delaySyncs(followers...) }))
 }
 
-// A slow hook is blamed, whatever its verdict. So is the part for which a send still waits when it times out.
+// A slow hook is blamed, whatever its verdict. If a send times out, the part that it was still waiting for is blamed.
 func TestSlowSendsThatFail(t *testing.T) {
 	t.Parallel()
 	var verdict atomic.Value

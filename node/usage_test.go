@@ -19,8 +19,8 @@ func bytesOf(b observe.Breakdown, kind string) int64 {
 	return 0
 }
 
-// Any node reports the usage of all, finds a mailbox that no checkpoint has written, and names a node that hangs.
-// The test is not parallel, because it measures the memory of the process.
+// Any node reports the usage of all, finds a mailbox that no checkpoint has written, and identifies
+// a node that hangs. The test is not parallel, because it measures the memory of the process.
 func TestUsage(t *testing.T) {
 	w := &testCluster{t: t}
 	oneLoop := func(c *Config) { c.Loops = 1 }
@@ -40,7 +40,7 @@ func TestUsage(t *testing.T) {
 		return u
 	}
 
-	// The heap's kinds go by the names of functions, so a rename could empty one.
+	// Heap memory is classified by function name, so renaming a function could leave a kind empty.
 	const planted = 16 << 20
 	if err := data.first.call(t.Context(), func() error {
 		for i := range uint64(planted >> 16) {

@@ -13,7 +13,7 @@ const (
 	year = 365 * day
 )
 
-// counter gives numbers as the actors do.
+// counter issues numbers in the same way as the actors.
 type counter struct {
 	ctx           Context
 	last, created uint64
@@ -35,14 +35,14 @@ func (c *counter) next() uint64 {
 	return c.last
 }
 
-// nextOfLastRelease is next on a node of release 0.9.
+// nextOfLastRelease is the method next as release 0.9 implements it.
 func (c *counter) nextOfLastRelease() uint64 {
 	c.last = max(c.last, (c.ctx.Started-min(c.ctx.Started, c.created))*numbersPerMilli) + 1
 	return c.last
 }
 
-// While clocks are right, a node of 0.9 gives the same numbers. So the two can lead in turns, and either
-// can start from a snapshot that the other has left or run on.
+// While clocks are correct, a 0.9 node issues the same numbers. So nodes of both releases can
+// take turns as leader, and each can start from a snapshot that the other has written or run on.
 func TestStartFloorIsThatOfTheLastRelease(t *testing.T) {
 	random := rand.New(rand.NewPCG(seedtest.Seed(t), 0))
 	c := newCounter()
@@ -56,7 +56,7 @@ func TestStartFloorIsThatOfTheLastRelease(t *testing.T) {
 	}
 }
 
-// A node of 0.9 leaves no record of a clock that was ahead, so the counter itself must show it.
+// A node of 0.9 leaves no record of a clock that was ahead, so the counter itself must reveal the wrong clock.
 func TestStartFloorAfterAWrongClockInTheLastRelease(t *testing.T) {
 	c := newCounter()
 	c.startAfter(30 * time.Minute)
@@ -76,11 +76,11 @@ func TestStartFloorAfterAWrongClockInTheLastRelease(t *testing.T) {
 	}
 }
 
-// Starts use up no numbers: only time and wrong clocks do. A counter skips once in each start.
+// A restart by itself uses up no numbers: only elapsed time and wrong clocks do. A counter skips once per start.
 func TestStartFloorBounds(t *testing.T) {
 	for name, tc := range map[string]struct {
 		starts     int
-		ahead, gap time.Duration // the clock of every other start; the time between starts
+		ahead, gap time.Duration // how far the clock is ahead at every second start; the time between starts
 		below      uint64
 	}{
 		"a crash loop":                 {1_000_000, 0, time.Second, 1 << 34},

@@ -7,7 +7,8 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// An invitation admits users until the last millisecond of its life, also after the group is loaded again, and then nobody.
+// An invitation admits users until the last millisecond before it expires, even after the group
+// is reloaded. After that it admits nobody.
 func TestInvitationExpires(t *testing.T) {
 	h := newChannelHost(t)
 	hash, expires := []byte{1}, h.ctx.Now+uint64(time.Hour.Milliseconds())

@@ -108,7 +108,7 @@ func TestClosedGroupIsOnlyRead(t *testing.T) {
 	c.expectReads("alice")
 }
 
-// The backend removes a reader, even the owner, and a deleted account leaves. The others read on.
+// The backend removes a reader, even the owner, and a deleted account leaves. The other readers keep their access.
 func TestReadersLeaveAClosedGroup(t *testing.T) {
 	c := chatKeeping(t, actor.Forever)
 	phones := c.team("alice", "bob2", "carol")
@@ -142,7 +142,7 @@ func TestReadersLeaveAClosedGroup(t *testing.T) {
 	phones[0].expectNotices(1) // her device still had the message
 }
 
-// askEach sends the requests for the groups with the numbers from first to before end at once, and returns the answers.
+// askEach concurrently sends a request for each group with a number in [first, end), and returns the responses.
 func (c *chat) askEach(first, end int, request func(group string) (to string, _ *nodepb.Ask)) (answers []*nodepb.Answer) {
 	var ids []uint64
 	for n := first; n < end; n++ {
@@ -155,7 +155,7 @@ func (c *chat) askEach(first, end int, request func(group string) (to string, _ 
 	return answers
 }
 
-// An account with more groups than one step can leave is deleted in several, and stays in none.
+// An account with more groups than one step can leave is deleted in several steps, and remains in no group.
 func TestDeletedAccountLeavesManyGroups(t *testing.T) {
 	t.Run("closed", func(t *testing.T) { deleteBotInGroups(t, 300, 320) })
 	t.Run("open", func(t *testing.T) { deleteBotInGroups(t, 0, limits.GroupsPerUser+10) })

@@ -264,7 +264,7 @@ func TestLongListNeedsFewReads(t *testing.T) {
 		write(0, 2+device)
 	}
 	c.rest()
-	if got := len(bob.conversations()); got != peers { // this compares them with those that are read one by one
+	if got := len(bob.conversations()); got != peers { // conversations also compares the list with rows that are read one by one
 		t.Errorf("%d conversations, want %d", got, peers)
 	}
 }

@@ -189,8 +189,8 @@ func TestEmptyFirstPageNeedsNoRound(t *testing.T) {
 	w.expect("7 < presence of bob: online true")
 }
 
-// A gateway repeats a Detach whose response is late, which it is when a million clients leave at once.
-// Loading each user for that would make the responses later still.
+// A gateway retries a Detach whose response is late, as happens when a million clients disconnect
+// at once. Loading each user for the retry would delay the responses further.
 func TestRepeatedDisconnectLoadsNobodyBeforeItsResponse(t *testing.T) {
 	w := newPhones(t)
 	bob := w.connect("bob", 20)
@@ -213,7 +213,8 @@ func TestRepeatedDisconnectLoadsNobodyBeforeItsResponse(t *testing.T) {
 	}
 }
 
-// A user whose rows are only partly cached needs the Loader too. Users who stay connected must not wait behind all of them.
+// A user whose rows are only partly cached needs the Loader too. Users who stay connected must
+// not wait behind all the disconnects.
 func TestDisconnectsOfCachedUsersTakeTurnsToo(t *testing.T) {
 	w := newPhones(t)
 	var sessions []*nodepb.Origin
@@ -237,8 +238,8 @@ func TestDisconnectsOfCachedUsersTakeTurnsToo(t *testing.T) {
 	}
 }
 
-// The first scan for deadlines would load every connected user a second time. Later scans must load
-// them, because a deadline may have come within the horizon.
+// The first scan for deadlines would load every connected user a second time. Later scans must
+// load connected users, because a deadline may have come within the horizon.
 func TestFirstDeadlineScanSkipsConnectedUsers(t *testing.T) {
 	w := newPhones(t)
 	w.connect("bob", 20)
@@ -260,7 +261,7 @@ func TestFirstDeadlineScanSkipsConnectedUsers(t *testing.T) {
 	}
 }
 
-// Only a loaded user keeps typing and signals for a device that is between two long polls.
+// Only a loaded user actor buffers typing and signals for a device that is between two long polls.
 func TestPollingUserStaysActiveUntilItsNextPoll(t *testing.T) {
 	w := newPhones(t)
 	w.link("bob")

@@ -44,5 +44,5 @@ func TestBothUsersRememberATimer(t *testing.T) {
 	bob.block("ann1")
 	set(ann, "bob2", 5)
 	expect(ann, "bob2", 0, 60, 0, 5) // the block does not show
-	expect(bob, "ann1", 0, 60, 0, 5) // the first message after the block brings this timer to his devices
+	expect(bob, "ann1", 0, 60, 0, 5) // the first message after the block is lifted carries this timer to Bob's devices
 }

@@ -16,7 +16,8 @@ import (
 
 func encrypting() *nodepb.UpdateGroup { return &nodepb.UpdateGroup{Encrypted: proto.Bool(true)} }
 
-// tellsGroup reports whether an action of bob2 sends an update to the group, whose shard has no leader meanwhile.
+// tellsGroup reports whether an action of bob2 sends an update to the group, whose shard has no
+// leader during the action.
 func (c *chat) tellsGroup(action func()) bool {
 	c.rest()
 	c.shards[1].Follow()
@@ -32,7 +33,7 @@ func linking() *nodepb.Ask {
 	return &nodepb.Ask{Body: &nodepb.Ask_LinkDevice{LinkDevice: &nodepb.LinkDevice{}}}
 }
 
-// A user may be in a thousand groups, and a login would write to each.
+// A user may be in a thousand groups, and a login would otherwise write to every group.
 func TestNewDevicesSkipUnencryptedGroups(t *testing.T) {
 	c := newChat(t, 100)
 	bob := c.team("ann1", "bob2")[1]
@@ -61,7 +62,8 @@ func TestNoGroupIsSkippedBeforeLevel14(t *testing.T) {
 	}
 }
 
-// The notice finds a member who has skipped the group since it became encrypted.
+// A member links a device after the group turns on encryption, but before the group's notice
+// arrives. The notice must make the member report the device.
 func TestDeviceLinkedBeforeTheNoticeRaisesTheEpoch(t *testing.T) {
 	c := newChat(t, 100)
 	c.team("ann1", "bob2")
@@ -78,7 +80,7 @@ func TestDeviceLinkedBeforeTheNoticeRaisesTheEpoch(t *testing.T) {
 	}
 }
 
-// The notice and the addition take different paths.
+// The encryption notice and the member's addition take different paths, so the notice can arrive first.
 func TestNoticeOvertakesTheAddition(t *testing.T) {
 	c := newChat(t, 100)
 	c.team("ann1")

@@ -26,7 +26,7 @@ func (w jobWorld) report(first, last int) {
 	w.rest()
 }
 
-// dropEvent removes a message whose event waits, and returns how many rows that has read.
+// dropEvent removes a message whose event is queued, and returns how many rows the removal read.
 func (w jobWorld) dropEvent(message int) int {
 	w.t.Helper()
 	store, waiting := w.shards[1].store, w.stored(1, "", mailbox.Job)

@@ -7,12 +7,12 @@ import (
 	"strings"
 )
 
-// memory is a store.
+// memory is an in-memory store.
 type memory struct {
 	rows   map[string][]byte
 	broken error
 	known  map[string]struct{}
-	strict func(key []byte) // told of a PutNew of a key that was there before
+	strict func(key []byte) // called when PutNew writes a key that already exists
 
 	reads, rowsRead int // calls of Get and Scan, and the rows that they have returned
 }

@@ -13,8 +13,8 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// Clients keep seqs, channel orders, epochs and vault versions that a return to a snapshot has undone. If the
-// clock was right from the snapshot on, none of those covers a new position, whatever happened before.
+// Clients keep seqs, channel orders, epochs and vault versions that a rollback to a disk snapshot has undone. If the
+// clock has been correct since the snapshot, no undone position covers a new position, whatever happened before.
 func TestNoPositionIsReusedAfterASnapshot(t *testing.T) {
 	for _, seed := range seedtest.Seeds(t, 40) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -32,7 +32,7 @@ func TestNoPositionIsReusedAfterASnapshot(t *testing.T) {
 	}
 }
 
-// The nodes of a cluster accept some skew between their clocks, so it must not count as a wrong clock.
+// The nodes of a cluster accept some skew between their clocks, so that skew must not count as a wrong clock.
 func TestSkewAmongLeadersSkipsNoSeqs(t *testing.T) {
 	r := newRollbacks(t, 1)
 	r.pass(time.Hour)
@@ -50,7 +50,8 @@ func TestSkewAmongLeadersSkipsNoSeqs(t *testing.T) {
 	}
 }
 
-// A start is in the future once its clock has been corrected. The counter must not chase it with a lap for each number.
+// After a clock is corrected, the node's start time can be in the future. The counter must not
+// then skip a lap for each number.
 func TestCorrectedClockSkipsSeqsOnce(t *testing.T) {
 	r := newRollbacks(t, 1)
 	r.pass(time.Hour)
@@ -70,7 +71,7 @@ func TestCorrectedClockSkipsSeqsOnce(t *testing.T) {
 
 const news = "g_news"
 
-// rollbacks is a cluster of three nodes that lead in turns, and what its clients remember.
+// rollbacks is a cluster of three nodes that take turns as leader, with the positions that its clients remember.
 type rollbacks struct {
 	*chat
 	random    *rand.Rand
@@ -80,12 +81,12 @@ type rollbacks struct {
 
 	alice, bob *phone
 	vault      uint64
-	inTeam     bool                  // whether Carol is
+	inTeam     bool                  // whether Carol is in the team
 	given      map[string][]uint64   // by counter, oldest first, including undone positions
-	live       map[string][]position // those that are not undone
+	live       map[string][]position // the positions that are not undone
 }
 
-// position is a counter's value, with the number of values that the counter had given before.
+// position is a counter's value, with the number of values that the counter had issued before.
 type position struct {
 	value   uint64
 	earlier int
@@ -121,7 +122,7 @@ func (r *rollbacks) changeLeader() {
 	}
 }
 
-// misleadClock runs with a wrong clock for a while. The rule holds only for later snapshots.
+// misleadClock runs with a wrong clock for a while. The guarantee then applies only to later snapshots.
 func (r *rollbacks) misleadClock() {
 	off := pick(r.random, 20*time.Second, 30*time.Minute, 3*time.Hour, 400*24*time.Hour, -30*time.Minute, -400*24*time.Hour)
 	r.misled, r.snapshots = true, nil
@@ -139,7 +140,7 @@ func (r *rollbacks) misleadClock() {
 	r.takeSnapshot()
 }
 
-// goOn reloads the actors with or without a start.
+// goOn reloads the actors, by either a restart or a leader change.
 func (r *rollbacks) goOn() { pick(r.random, r.restart, r.changeLeader)() }
 
 func (r *rollbacks) takeSnapshot() {
@@ -164,7 +165,7 @@ func (r *rollbacks) putBack() {
 	}
 }
 
-// replaceBob gives the name to its next owner.
+// replaceBob creates a new account with Bob's user id.
 func (r *rollbacks) replaceBob() {
 	r.must(r.bob.request(&nodepb.Ask{Body: &nodepb.Ask_DeleteAccount{DeleteAccount: &nodepb.DeleteAccount{}}}))
 	r.bob, r.vault = r.register("bob"), 0
@@ -175,7 +176,7 @@ func (r *rollbacks) replaceVault() {
 	r.vault = 0
 }
 
-// useCounters takes a position from some of the counters. The others stay idle.
+// useCounters takes a position from some of the counters. The other counters stay idle.
 func (r *rollbacks) useCounters() {
 	bobs := fmt.Sprint(" of the Bob of ", r.accounts["bob"])
 	if r.random.IntN(3) > 0 {
@@ -201,8 +202,8 @@ func (r *rollbacks) useCounters() {
 	}
 }
 
-// note checks a counter's newest value. An undone position may be above it only after a wrong clock, and the
-// server then refuses that position. So the counter must not pass it later.
+// note checks a counter's newest value. An undone position may be above that value only after a wrong
+// clock, and the server then refuses that position. So the counter must not pass the undone position later.
 func (r *rollbacks) note(counter string, newest uint64) {
 	r.t.Helper()
 	given := r.given[counter]

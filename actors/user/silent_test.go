@@ -133,7 +133,7 @@ func blockingPair(t *testing.T) pair {
 	return p
 }
 
-// A blocked user must not follow the blocker's picture and about text.
+// A blocked user must not see the blocker's picture and about text.
 func TestBlockHidesThePictureAndTheAboutText(t *testing.T) {
 	p := blockingPair(t)
 	patch := &nodepb.PatchProfile{Name: new("Bob"), Picture: new("m_1"), About: new("away")}

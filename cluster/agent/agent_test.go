@@ -154,7 +154,8 @@ func TestReconcilerWaitsForTheFirstView(t *testing.T) {
 	}
 }
 
-// A removed node is cut off at once, so a leaving node stays a member while it sends its clients away, but not for ever.
+// A removed node is cut off immediately, so a leaving node stays a member while it redirects its
+// clients, up to a time limit.
 func TestLeavingNodeRedirectsItsClientsFirst(t *testing.T) {
 	m := control.Member{State: control.Leaving, Since: time.UnixMilli(1_700_000_000_000)}
 	serving := &controlpb.Report{Traffic: &controlpb.Traffic{Sessions: 1}}

@@ -20,7 +20,8 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// fakeBucket serves what a real S3 server cannot be made to do. Package e2e/media tests with a real one.
+// fakeBucket simulates behaviour that a real S3 server cannot be made to show. Package e2e/media
+// tests with a real server.
 func fakeBucket(t *testing.T, handler http.HandlerFunc) *Bucket {
 	t.Helper()
 	server := httptest.NewServer(handler)

@@ -6,7 +6,8 @@ import (
 	"github.com/rookery-im/rookery/internal/domain/overload"
 )
 
-// Messages are refused only while events pile up, and only if a shard cannot do without a disk that is short of space.
+// Messages are refused only while events pile up, and only if a shard cannot form a majority
+// without a disk that is short of space.
 func TestBacklogPressure(t *testing.T) {
 	fine, low, critical := Load{}, Load{Disk: overload.DiskLow}, Load{Disk: overload.DiskCritical}
 	backlog := func(l Load) Load { l.EventBacklog = true; return l }
@@ -35,7 +36,7 @@ func TestBacklogPressure(t *testing.T) {
 	}
 }
 
-// A gateway has no disk of its own to judge by.
+// A gateway has no disk level of its own, so it must learn the level from the data nodes.
 func TestDiskLevelReachesGateways(t *testing.T) {
 	leader, x := newFakeNode()
 	x.cfg.Load = func() Load { return Load{Disk: overload.DiskCritical, EventBacklog: true} }

@@ -31,7 +31,7 @@ func TestWhoIsSick(t *testing.T) {
 	old := &wirepb.Links{}
 	for name, c := range map[string]struct {
 		reports    [4]*wirepb.Links // of the nodes 2 to 5
-		sick       bool             // node 5
+		sick       bool             // whether node 5 is sick
 		handicap   balance.Handicap // of node 5
 		selfBlamed bool
 	}{
@@ -54,7 +54,7 @@ func TestWhoIsSick(t *testing.T) {
 	}
 }
 
-// The retransmissions of one short outage, and the rare losses of a busy link, are no packet loss.
+// The retransmissions of one short outage, and the rare losses of a busy link, do not make a link lossy.
 func TestLossyLink(t *testing.T) {
 	for name, c := range map[string]struct {
 		sample func(i int) LinkSample

@@ -8,7 +8,8 @@ import (
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
-// A sick node may be unable to answer, and causes problems on other nodes. The summary must still name it, and not call it unreachable.
+// A sick node may be unable to answer, and causes problems on other nodes. The summary must still
+// identify the sick node, and not report it as unreachable.
 func TestSummaryNamesASickNode(t *testing.T) {
 	v := viewOf("abc", []uint16{1, 2, 3}, []uint16{1, 2, 3})
 	v.Members[0].Roles = []string{control.RoleData, control.RoleGateway}

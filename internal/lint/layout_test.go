@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// folderPackages is the most packages, or folders of packages, that a folder may have directly in it.
+// folderPackages is the maximum number of packages, or directories of packages, directly inside one directory.
 const folderPackages = 20
 
 // A newcomer finds a package by reading the names in a folder, which works only for a short list.
@@ -26,8 +26,8 @@ func TestFoldersStaySmall(t *testing.T) {
 	}
 }
 
-// branches returns the two folders at which the paths of two packages part. If one package is
-// inside the other, the outer package itself is one of the two.
+// branches returns the two directories at which the paths of two packages diverge. If one package
+// is inside the other, the outer package itself is one of the two.
 func branches(from, to string) [2]string {
 	a, b := strings.Split(from, "/"), strings.Split(to, "/")
 	shared := 0
@@ -37,8 +37,8 @@ func branches(from, to string) [2]string {
 	return [2]string{path.Join(a[:min(shared+1, len(a))]...), path.Join(b[:min(shared+1, len(b))]...)}
 }
 
-// Go refuses a cycle of packages, but not one of folders. Neither of two folders that import each
-// other can be understood first.
+// Go refuses an import cycle between packages, but not between directories. If two directories
+// import each other, a reader cannot understand either of them first.
 func TestNoTwoFoldersImportEachOther(t *testing.T) {
 	example := map[[2]string]string{}
 	for _, s := range tree(t) {

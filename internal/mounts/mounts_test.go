@@ -28,7 +28,8 @@ func TestCheckComparesTheTables(t *testing.T) {
 	}
 }
 
-// Either the table or the node may name a directory through a link. A line that is no disk stops nothing.
+// Either the mount table or the node may refer to a directory through a symlink. A line that
+// describes no disk does not block the start.
 func TestCheckFollowsLinks(t *testing.T) {
 	root, err := filepath.EvalSymlinks(t.TempDir())
 	if err != nil {

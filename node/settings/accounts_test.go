@@ -40,7 +40,7 @@ func TestAccountFaults(t *testing.T) {
 	}
 }
 
-// No address opens registration, because a node cannot know who reaches it.
+// No listen address makes registration open by default, because a node cannot know who can reach that address.
 func TestDefaultRegistration(t *testing.T) {
 	for name, row := range map[string]struct {
 		change func(*Config)

@@ -68,7 +68,7 @@ func TestAPrintedFilePassesTheRunningNode(t *testing.T) {
 	}
 }
 
-// A reload with a wrong data directory must not pass as checked.
+// A reload with a wrong data directory must not be reported as checked.
 func TestAReloadNeedsARunningNode(t *testing.T) {
 	data := t.TempDir()
 	e := loaded(t, "--data", data)

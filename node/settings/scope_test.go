@@ -40,7 +40,7 @@ func TestPrintedDefaultsAreNoStatements(t *testing.T) {
 	}
 }
 
-// An operator who writes a former default into today's printed file means it.
+// If an operator writes a former default into a file that this release printed, the value is deliberate.
 func TestFormerDefaultsInAnEditedFile(t *testing.T) {
 	printed, _ := Of(Default().Node).YAML()
 	edited := strings.NewReplacer(`#registration: ""`, "registration: open", "#history-quota: unlimited", "history-quota: 1GiB").Replace(printed)
@@ -53,7 +53,8 @@ func TestFormerDefaultsInAnEditedFile(t *testing.T) {
 	}
 }
 
-// What release 0.8 printed must neither open a server nor limit its history, and no word in a comment may decide that.
+// The defaults that release 0.8 printed must neither open registration nor limit the history. The
+// wording of a comment must not decide the outcome.
 func TestFormerDefaultsThatAreMarkedAreRefused(t *testing.T) {
 	for line, today := range map[string]string{"registration: open": "invite", "history-quota: 1GiB": "unlimited"} {
 		for _, comment := range []string{"", "# loopback, unlimited\n"} {

@@ -105,7 +105,7 @@ func TestOnlyKeysAreExempt(t *testing.T) {
 	}
 }
 
-// What passes without the hook's consent is marked.
+// A message that passes without the hook's approval is marked.
 func TestUncheckedKeysAreMarked(t *testing.T) {
 	for _, c := range []struct{ to, payload, answer, want string }{
 		{"bob", "\xE2\xEE\x04", "down", "*key"},

@@ -10,7 +10,7 @@ import (
 
 const partNameBytes = 8
 
-// A cache of testCacheBytes holds three times manyUsers, but fewer than manyUsers stay warm.
+// A cache of testCacheBytes holds the parts of 3*manyUsers users, but fewer than manyUsers parts stay warm.
 const testCacheBytes, manyUsers = 4 * mib, 2500
 
 // cacheOfUsers returns a cache in which each part has a name of partNameBytes.
@@ -34,7 +34,7 @@ func keepUser(c *Cache, user int) {
 func TestColdPartKnowsWhatItKnewWarm(t *testing.T) {
 	const users = 3 * manyUsers
 	c := cacheOfUsers(t, testCacheBytes)
-	c.s.empty = false // or the store would answer every read
+	c.s.empty = false // otherwise the store would answer every read
 	for user := range users {
 		keepUser(c, user)
 	}
@@ -54,7 +54,7 @@ func TestColdPartKnowsWhatItKnewWarm(t *testing.T) {
 	}
 }
 
-// A cold part must follow writes and Forget, or a user would wake with old rows.
+// A cold part must reflect writes and Forget, or a user would be loaded with stale rows.
 func TestColdPartsStayCurrent(t *testing.T) {
 	c := cacheOfUsers(t, testCacheBytes)
 	for user := range 2 * manyUsers {

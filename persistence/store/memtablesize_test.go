@@ -38,7 +38,7 @@ func TestSmallMemTablesOpenAfterACrashWithLargeOnes(t *testing.T) {
 		}
 	}
 
-	// The next crash needs no detour through large memtables.
+	// After the next crash, the store can open directly with small memtables.
 	if err := s.flushMemTable(context.Background()); err != nil {
 		t.Fatal(err)
 	}

@@ -12,8 +12,8 @@ import (
 	"github.com/rookery-im/rookery/internal/testing/waittest"
 )
 
-// A node that has used up its reserve serves, so it must be able to start again. TestStartOnANearlyFullDisk
-// in e2e/crashes has a disk that is too full for that.
+// A node that has used up its reserve still serves clients, so it must be able to start again.
+// TestStartOnANearlyFullDisk in e2e/crashes covers a disk that is too full for a start.
 func TestOpenNeedsNoReserve(t *testing.T) {
 	s, err := Open(Config{
 		Dir: t.TempDir(), Logger: slog.New(slog.NewTextHandler(io.Discard, nil)), Metrics: NewMetrics(prometheus.NewRegistry()),

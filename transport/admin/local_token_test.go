@@ -91,7 +91,7 @@ func TestAnUnwrittenTokenAdmitsNobody(t *testing.T) {
 	a.expect(t, "/readyz", "", http.StatusOK, "")
 }
 
-// A caller that the system identifies needs no token, even on a full disk. Any other caller can show the token.
+// A caller that the system identifies needs no token, even on a full disk. Any other caller can present the token.
 func TestKnownOwnersNeedNoToken(t *testing.T) {
 	if os.Geteuid() == overflowUID() {
 		t.Skip("the system cannot identify this user")
@@ -108,7 +108,8 @@ func TestKnownOwnersNeedNoToken(t *testing.T) {
 	a.expect(t, "/v1/backup", adminkey.LocalToken(data, a.bound.String()), http.StatusOK, "")
 }
 
-// The file system knows the members that come from a directory service. A node without its own group shares nothing.
+// File permissions also cover group members that come from a directory service. A node without
+// its own group shares nothing.
 func TestOnlyTheNodesOwnGroupCanReadTheToken(t *testing.T) {
 	for group, want := range map[*user.Group][2]os.FileMode{nil: {0o700, 0o600}, {Name: "rookery"}: {0o710, 0o640}} {
 		data := filepath.Join(t.TempDir(), "data")

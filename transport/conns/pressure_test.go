@@ -477,7 +477,7 @@ func TestDeadline(t *testing.T) {
 		other.send("still here")
 		n.next("message")
 
-		// Before hello, the cause is not the token.
+		// Before hello, the close reason must not blame the token.
 		n.on(func() { n.conns.SetDeadline(spared, n.clock.now().Add(time.Second), 4101) })
 		n.pass(2 * time.Second)
 		n.pass(2 * helloCheck) // see extendHello

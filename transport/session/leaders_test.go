@@ -138,7 +138,8 @@ func TestWatcherHearsOnceThatAUserIsOnline(t *testing.T) {
 	}
 }
 
-// A drain hands over its shards one by one. The work must not be their number times that of the sessions.
+// A drain transfers its shards one by one. The work must not grow with the number of shards times
+// the number of sessions.
 func TestLeaderChangesShareAPass(t *testing.T) {
 	const many, shards, changes = 3 * limits.HibernatedScan, 1024, 40
 	g, looks, attached := hibernateMany(t, many), 0, map[string]int{}
@@ -158,7 +159,7 @@ func TestLeaderChangesShareAPass(t *testing.T) {
 	for shard := range uint32(changes) {
 		g.LeaderChanged(func(user string) bool { looks++; return shardOf(user) == shard })
 		if shard == 0 {
-			g.Flush() // the others come during the first pass
+			g.Flush() // the other changes arrive during the first pass
 		}
 	}
 	for g.Due() {
@@ -178,7 +179,7 @@ func TestLeaderChangesShareAPass(t *testing.T) {
 	}
 }
 
-// A session that the pass has left behind must still learn of a change that waits for the next pass.
+// A session that the pass has already visited must still learn of a change that waits for the next pass.
 func TestWakingSessionLearnsOfAWaitingLeaderChange(t *testing.T) {
 	g := hibernateMany(t, 2*limits.HibernatedScan)
 	g.users = silent{}

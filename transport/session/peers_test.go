@@ -26,7 +26,8 @@ func allCloses(t *testing.T, g *Gateway) (all []observe.Connection) {
 	return all
 }
 
-// An operator sees the same of a session while it is awake, hibernated and closed, and looking wakes nothing.
+// An operator sees the same description of a session whether it is awake, hibernated or closed.
+// Listing wakes no session.
 func TestConnectionIsDescribed(t *testing.T) {
 	s, from := newScene(t, nil), netip.MustParseAddr("203.0.113.7")
 	s.now = s.now.Add(time.Hour)
@@ -66,7 +67,7 @@ func TestConnectionIsDescribed(t *testing.T) {
 	}
 }
 
-// Clients choose their names, so the table is bounded, and a name that nobody uses makes room again.
+// Clients choose their names, so the table is bounded, and an unused name frees its slot.
 func TestClientNamesAreBounded(t *testing.T) {
 	names := clientNames{numbers: map[string]uint32{}}
 	peers := make([]peer, limits.ClientNames+10)
@@ -89,7 +90,8 @@ func TestClientNamesAreBounded(t *testing.T) {
 	}
 }
 
-// Strangers and apps that leave cause most closes, and must not overwrite the one that a user asks about.
+// Unauthenticated clients and routine disconnects cause most closes, and must not overwrite the
+// close that a user asks about.
 func TestRareClosesOutlastFloods(t *testing.T) {
 	g := newScene(t, nil).g
 	g.recordClose(observe.Connection{User: "alice"}, 4001, "slow consumer")
@@ -110,7 +112,7 @@ func TestRareClosesOutlastFloods(t *testing.T) {
 	}
 }
 
-// Every idle session pays for what operators can see of it.
+// Every idle session stores a peer, so the struct's size adds to the memory per connection.
 func TestPeerIsSmallAndHasNoPointer(t *testing.T) {
 	p := reflect.TypeFor[peer]()
 	if p.Size() > 32 {
@@ -123,7 +125,7 @@ func TestPeerIsSmallAndHasNoPointer(t *testing.T) {
 	}
 }
 
-// BenchmarkListing measures how long the steps of a listing hold a loop that has a million sessions.
+// BenchmarkListing measures how long the steps of a listing block a loop that has a million sessions.
 func BenchmarkListing(b *testing.B) {
 	const sessions = 1_000_000
 	g := attachMany(b, sessions)

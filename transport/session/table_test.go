@@ -176,7 +176,7 @@ func attachMany(t testing.TB, sessions int) *Gateway {
 	return g
 }
 
-// An idle session takes about 135 bytes, and the collector looks at none of them.
+// An idle session takes about 135 bytes, and the garbage collector scans none of those bytes.
 func TestHibernatedMemory(t *testing.T) {
 	const sessions = 50_000
 	attachMany(t, 1) // what is made once

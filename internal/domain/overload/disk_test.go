@@ -7,12 +7,12 @@ import (
 	"github.com/rookery-im/rookery/internal/domain/fault"
 )
 
-// A webhook's receiver must be able to reply for longer than users can write, or the backlog might never shrink.
+// A webhook receiver must still be able to reply after users' sends are refused, or the backlog might never shrink.
 func TestNearlyFullDiskRefusesUsersFirst(t *testing.T) {
 	const reserve = 256 << 20
 	for _, c := range []struct {
 		freeMiB        int64
-		users, backend bool // may send
+		users, backend bool // whether each may send
 	}{{768, true, true}, {767, false, true}, {512, false, true}, {511, false, false}, {0, false, false}} {
 		var l Limiter
 		l.SetDiskLevel(DiskLevelOf(c.freeMiB<<20, reserve))

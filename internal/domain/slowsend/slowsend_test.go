@@ -16,7 +16,7 @@ func wait(part Part, batch uint64, from, to int, peers ...uint16) Wait {
 	return w
 }
 
-// A leader's waits explain a send only as far as the send can have been in them.
+// A leader's waits explain a send's latency only to the extent that they can have delayed that send.
 func TestExplain(t *testing.T) {
 	plain := Send{Began: at(0), Forwarded: at(0), Ended: at(1000)}
 	leg := func(waits ...Wait) Leg { return Leg{Shard: 7, Leader: 2, Waits: waits} }
@@ -54,7 +54,7 @@ func TestExplain(t *testing.T) {
 	}
 }
 
-// However many sends are slow, one signal and the slowest send are left.
+// However many sends are slow, the recorder keeps only one signal and the slowest send.
 func TestRecorderKeepsTheSlowest(t *testing.T) {
 	r := NewRecorder()
 	for _, ms := range []int{600, 900, 700} {
@@ -66,7 +66,7 @@ func TestRecorderKeepsTheSlowest(t *testing.T) {
 	}
 }
 
-// Short waits cost no allocation and are not kept. The number of long ones is bounded.
+// Short waits cost no allocation and are not kept. The number of long waits is bounded.
 func TestRecorderIsBounded(t *testing.T) {
 	r := NewRecorder()
 	r.SetThreshold(time.Hour)

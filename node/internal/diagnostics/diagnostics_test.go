@@ -33,7 +33,7 @@ func TestRedact(t *testing.T) {
 	}
 }
 
-// An outage floods the log, and the slow sends that led to it must survive that.
+// An outage floods the log, and the slow sends that preceded the outage must not be evicted.
 func TestLogsKeepSlowSendsApart(t *testing.T) {
 	var logs Logs
 	log := logs.Tee(slog.New(slog.DiscardHandler)).With("part", "test")
@@ -59,7 +59,7 @@ func TestLogsKeepSlowSendsApart(t *testing.T) {
 	}
 }
 
-// A maintainer unpacks the archive, so no node may choose a path in it.
+// A maintainer unpacks the archive, so a node must not be able to choose the paths of its files.
 func TestMergeRefusesPaths(t *testing.T) {
 	var zipped bytes.Buffer
 	bundle := zip.NewWriter(&zipped)

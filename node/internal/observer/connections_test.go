@@ -32,7 +32,7 @@ func ask(t *testing.T, o *Observer, query string) (observe.Connections, error) {
 	return o.Connections(t.Context(), q)
 }
 
-// Filters, order, limit and counts apply to the whole cluster. Nodes that hang or are too old are named.
+// Filters, order, limit and counts apply to the whole cluster. Nodes that hang or are too old are reported.
 func TestConnectionsOfAllNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		one, two := newCluster(nil, nil)
@@ -78,7 +78,8 @@ func TestConnectionsOfAllNodes(t *testing.T) {
 	})
 }
 
-// The address with the most connections need not be the first on any node. The answer says when the nodes have cut their counts.
+// The address with the most connections need not be the first on any node. The response indicates
+// whether any node has truncated its counts.
 func TestCountsAreSummedBeforeTheLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		one, two := newCluster(nil, nil)

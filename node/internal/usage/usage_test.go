@@ -14,7 +14,8 @@ import (
 	"github.com/rookery-im/rookery/persistence/mailbox"
 )
 
-// shardWith returns a shard whose actors have so many entries, and an account. It fails after the given number of scans.
+// shardWith returns a shard whose actors each have an account and the given number of entries.
+// The shard fails after the given number of scans.
 func shardWith(t *testing.T, entries map[string]int, scans int) map[uint32]Scan {
 	space := mailbox.Space{Shard: 1}
 	var keys [][]byte
@@ -40,7 +41,7 @@ func shardWith(t *testing.T, entries map[string]int, scans int) map[uint32]Scan 
 	}}
 }
 
-// Counts are exact across the steps of a scan, and a group's log is no mailbox.
+// Counts are exact across the steps of a scan, and a group's log does not count as a mailbox.
 func TestFindMailboxes(t *testing.T) {
 	entries := map[string]int{"ann": 5000, "bob": 2001, "g_family": 9000, "b:g_family": 9000}
 	for i := range 100 {
