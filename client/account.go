@@ -46,8 +46,8 @@ func (c *Client) checkLostDevice(ctx context.Context, m *core.Machine) error {
 	return c.askIfUnlinked(ctx, get)
 }
 
-// checkUnlinkedSource follows a failed checkOwner, because a backend has no token for an unlinked device.
-// It returns the refusal that says so, or nil.
+// checkUnlinkedSource runs after checkOwner fails, because a backend cannot get a token for an unlinked device. It returns the
+// server's refusal if the device is unlinked, and otherwise nil.
 func (c *Client) checkUnlinkedSource(ctx context.Context, m *core.Machine, failure error) error {
 	if c.cfg.TokenSource == nil || errors.Is(failure, ErrOtherUser) {
 		return nil

@@ -61,35 +61,37 @@ type Attachment struct {
 //
 // # Images
 //
-// A JPEG, PNG or WebP image is turned by its EXIF orientation, and encoded again as a JPEG or PNG of
+// A JPEG, PNG or WebP image is rotated according to its EXIF orientation, and re-encoded as a JPEG or PNG of
 // at most 15 MiB. It is reduced to 2,048 pixels on its long side. A panorama or a long screenshot
 // keeps up to 1,080 on its short side, and 30,000 on its long side. The thumbnail has 128 pixels a side.
-// The ICC profile stays without its texts, as do PNG's colour chunks. CMYK becomes sRGB, and an HDR
-// gain map is lost. An animation, or a still GIF that needs no reducing, loses only its metadata.
-// All this also holds if Kind is set to KindVideo or KindAudio.
+// The ICC profile is kept without its texts. PNG's colour chunks are kept too.
+// CMYK becomes sRGB, and an HDR gain map is lost.
+// An animation, or a still GIF that needs no resizing, loses only its metadata.
+// All this also applies if Kind is set to KindVideo or KindAudio.
 //
 // An image gets [ErrBadImage] if it is damaged, is larger than 128 MiB, or needs more than 1 GiB to
 // decode. So does a JPEG with arithmetic coding or 12 bits. A client converts one image at a time.
-// A JPEG of 108 megapixels takes about 175 MB besides its file, and a progressive one five times that.
+// A JPEG of 108 megapixels takes about 175 MB besides its file, and a progressive JPEG five times as much.
 //
 // # Other photos and recordings
 //
 // A HEIC or AVIF photo is sent as a document with the same pixels. Its EXIF, its XMP and a motion
 // photo's video are overwritten. MP4, M4A, 3GP and QuickTime files keep their picture and sound,
-// and any coordinates that a camera has written into those. Their tags (a song's title and cover too),
-// vendor data, subtitles, metadata tracks and data that no track refers to are overwritten.
+// and any coordinates that a camera has written into the picture or sound.
+// Their tags (including a song's title and cover), vendor data, subtitles, metadata tracks
+// and data that no track refers to are overwritten.
 // A file of these formats that cannot be parsed gets [ErrMayHoldLocation].
 //
-// So do these files, unless Kind is KindDocument:
+// The following files also get that error, unless Kind is KindDocument:
 //
 //   - TIFF, raw photos, JPEG XL, JPEG 2000, Photoshop, AVI, AVCHD, MPEG-TS, MPEG-PS, MXF, Windows Media and FLV;
-//   - WebM, Matroska, MP3, Ogg, FLAC, WAV, AIFF and CAF, if the first or last MiB has a location's tag;
+//   - WebM, Matroska, MP3, Ogg, FLAC, WAV, AIFF and CAF, if the first or last MiB has a location tag;
 //   - a photo or video of an unknown format.
 //
 // # Transfers
 //
 // Above 128 KiB an upload uses tus. It resumes within the call, but not after a restart of the program.
-// A download resumes by ranges. Both try the next node after an error or 45 s without a byte, and
+// A download resumes by ranges. Uploads and downloads try the next node after an error or 45 s without a byte, and
 // fail after seven rounds without progress.
 func (c *Client) Attach(ctx context.Context, to Conversation, a Attachment) (Draft, error) {
 	if err := to.check("send.to"); err != nil {
@@ -155,7 +157,7 @@ func (c *Client) uploadAttachment(ctx context.Context, a *Attachment) (*contentp
 	return m, err
 }
 
-// prepareFile chooses the kind unless one is given, and removes the location unless the program sends a document.
+// prepareFile chooses the kind if the caller set none. It removes the location, unless the file is sent as a document.
 func (c *Client) prepareFile(a *Attachment) error {
 	unchanged := a.Kind == KindDocument
 	isImage, err := a.detect()

@@ -7,7 +7,7 @@ import (
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 )
 
-// These fields are stored with a Send or an Error, and are no part of the protocol. So the schema lacks them, and
+// These fields are stored with a Send or an Error, and are not part of the protocol. The schema therefore omits them, and
 // protobuf keeps them as unknown fields.
 const (
 	safetyNumberField = 1000 // Draft.SafetyNumber or Error.SafetyNumber; release 0.9 reads it only as the first field
@@ -47,7 +47,7 @@ func safetyNumberOf(m proto.Message) string {
 }
 
 func setLifetime(s *clientpb.Send, t Timer) {
-	value, _ := proto.Marshal(&clientpb.Lifetime{Seconds: t.Seconds, Time: uint64(t.Time)}) // numbers cannot fail
+	value, _ := proto.Marshal(&clientpb.Lifetime{Seconds: t.Seconds, Time: uint64(t.Time)}) // marshalling numbers cannot fail
 	addLocalField(s, lifetimeField, value)
 }
 
@@ -57,6 +57,6 @@ func storedLifetime(fields []byte) Timer {
 		return Timer{}
 	}
 	var l clientpb.Lifetime
-	_ = proto.Unmarshal(value, &l) // setLifetime has encoded it
+	_ = proto.Unmarshal(value, &l) // setLifetime encoded the value
 	return lifetimeOf(&l)
 }

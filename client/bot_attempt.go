@@ -13,12 +13,12 @@ import (
 )
 
 const (
-	botLogged         = 8                   // failures of a message; of the later ones, only the 16th, the 32nd and so on are logged
-	defaultTimeToLive = 30 * 24 * time.Hour // for a server whose welcome has none
+	botLogged         = 8                   // a message's first failures are all logged; after that, only the 16th, the 32nd and so on
+	defaultTimeToLive = 30 * 24 * time.Hour // used if the server's welcome has no time-to-live
 	groupCheckTimeout = 5 * time.Second
 )
 
-// work gives a conversation's due task to the handler. If the task waits behind head, head goes first.
+// work passes a conversation's due task to the handler. If the task is queued behind head, head is tried first.
 func (b *bot) work(head, due *task) {
 	conv, succeededAt := due.Message.Conversation, b.queue.lastSuccess()
 	if b.queue.lacksTimers(conv) {
@@ -42,7 +42,7 @@ func (b *bot) work(head, due *task) {
 		began := time.Now()
 		var replies []string
 		var isDone bool
-		if !isMailboxFull { // or the replies would pile up in the outbox
+		if !isMailboxFull { // otherwise the replies would pile up in the outbox
 			replies, isDone = b.attempt(t)
 		}
 		if isDone {
@@ -76,8 +76,8 @@ func (b *bot) attempt(t *task) (replies []string, isDone bool) {
 	return replies, err == nil
 }
 
-// hasLostGroup reports whether a handler has failed with a refusal, in a group that is closed, is gone
-// or no longer has the bot. Such a handler may never get as far as its reply.
+// hasLostGroup reports whether a handler failed with a refusal in a group that is closed, is deleted or has removed the bot. Such
+// a handler may always fail before it tries to reply.
 func (b *bot) hasLostGroup(conv Conversation, failure error) bool {
 	isGone := func(err error) bool { return errors.Is(err, ErrNotFound) || errors.Is(err, ErrPermissionDenied) }
 	refusal, ok := errors.AsType[*Error](failure)
@@ -95,7 +95,7 @@ func (b *bot) hasLostGroup(conv Conversation, failure error) bool {
 	return group.Closed || isGone(err)
 }
 
-// call returns at the timeout, even if the handler does not.
+// call runs the handler. It returns at the timeout, even if the handler is still running.
 func (b *bot) call(m *Incoming) (err error) {
 	ctx, cancel := context.WithTimeout(b.handling, b.timeout)
 	defer cancel()
@@ -114,7 +114,7 @@ func (b *bot) call(m *Incoming) (err error) {
 	select {
 	case err = <-result:
 	case <-ctx.Done():
-		if b.handling.Err() != nil { // the run ends, and gives the handler a moment to return
+		if b.handling.Err() != nil { // the run is stopping, and gives the handler a moment to return
 			err = <-result
 		}
 	}

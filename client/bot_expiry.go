@@ -10,7 +10,7 @@ import (
 	"github.com/rookery-im/rookery/client/internal/core"
 )
 
-// A message leaves a bot's store when it is deleted, when it disappears, and when its sender's TTL ends.
+// A message is removed from a bot's store when it is deleted, when it disappears, or when its sender's TTL expires.
 
 func isDeletionOrTimer(m *Message) bool {
 	if m.Kind != KindControl {
@@ -22,7 +22,7 @@ func isDeletionOrTimer(m *Message) bool {
 
 func isEncryptedDirect(m *Message) bool { return m.Protection != Plain && m.Conversation.User != "" }
 
-// apply obeys a deletion, and notes a direct chat's timer.
+// apply applies a deletion, or records a direct chat's timer.
 func (q *queue) apply(m *Message) {
 	if !isDeletionOrTimer(m) {
 		return
@@ -60,7 +60,7 @@ func (q *queue) notedTimer(m *Message) (seconds *uint32) {
 	return seconds
 }
 
-// lacksTimers reports whether only the server knows the timer of one of a conversation's stored messages.
+// lacksTimers reports whether a conversation has a stored message whose timer must be fetched from the server.
 func (q *queue) lacksTimers(conv Conversation) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -85,12 +85,12 @@ func (q *queue) setTimer(t *task, seconds uint32) {
 	}
 }
 
-// isLive reports whether a task is still in the queue, after a last look at its timer.
+// isLive checks a task's timer once more, and reports whether the task is still in the queue.
 func (q *queue) isLive(t *task) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if t.isStored() {
-		// The answer to the bot's own change of the timer can arrive after a later message.
+		// The response to the bot's own timer change can arrive after a later message.
 		if seconds := q.notedTimer(t.Message); seconds != nil {
 			q.setTimer(t, *seconds)
 		}
@@ -99,7 +99,7 @@ func (q *queue) isLive(t *task) bool {
 	return !t.isDone
 }
 
-// end returns when the message disappears or its sender's TTL ends, or 0.
+// end returns the time at which the message disappears or its sender's TTL expires, or 0.
 func (t *task) end() Time {
 	m, end := t.Message, t.Message.Expires
 	for _, seconds := range []*uint32{t.Timer, &m.Lifetime.Seconds} {
@@ -111,7 +111,7 @@ func (t *task) end() Time {
 	return end
 }
 
-// expire removes the stored messages that have disappeared, or whose TTL has ended.
+// expire removes the stored messages that have disappeared, or whose TTL has expired.
 func (q *queue) expire() {
 	q.mu.Lock()
 	defer q.mu.Unlock()

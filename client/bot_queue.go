@@ -11,35 +11,35 @@ const (
 	shortestBackoff = time.Second
 	longestBackoff  = 15 * time.Minute
 
-	// An outage and a poison message look alike until the handler succeeds for another message. A bot
-	// without other traffic takes a message for poison once it has failed for this long.
+	// An outage and a poison message look alike until the handler succeeds for another message. A bot without other traffic
+	// treats a message as poison once it has been failing for this long.
 	longestHold = time.Hour
-	// A message that still fails while others succeed this much later may be dropped from a full queue.
+	// A full queue may drop a message that has been failing for this long, if other messages succeed after that time.
 	poisonRetention = 24 * time.Hour
 )
 
 // task is a message that is not done yet. The exported fields are stored.
 type task struct {
 	Message *Message `json:"message"`
-	// Replies are the ids of the replies that are sent. The server forgets an id sooner than the attempts end.
+	// Replies are the ids of the replies already sent. They are stored because retries outlast the server's deduplication.
 	Replies []string `json:"replies,omitempty"`
 	// Since is the time of the first failure.
 	Since time.Time `json:"since,omitzero"`
-	// Timer is the seconds after which the message disappears, or 0. It is nil until they are known.
+	// Timer is the number of seconds after which the message disappears, or 0. It is nil until the timer is known.
 	Timer *uint32 `json:"timer,omitempty"`
 
-	number    uint64 // in the order of arrival; its key in the store
-	ticket    uint64 // the core's; 0 for a message from the store
-	size      int    // 0 unless it is stored
+	number    uint64 // position in the order of arrival; also the task's key in the store
+	ticket    uint64 // the core's ticket; 0 for a message loaded from the store
+	size      int    // 0 unless the task is stored
 	arrivedAt time.Time
-	failedAt  time.Time // the latest failure since the start of the bot
+	failedAt  time.Time // the latest failure since the bot started
 	dueAt     time.Time
-	attempts  uint // since the start of the bot
+	attempts  uint // counted since the bot started
 
-	isDone       bool // it has left the queue
-	isDeleted    bool // by its author, so it must not be stored
-	isPassed     bool // a later message of the conversation has succeeded, so none waits for this one any more
-	isPoison     bool // mayPass held before its last failure
+	isDone       bool // the task has left the queue
+	isDeleted    bool // the author deleted the message, so it must not be stored
+	isPassed     bool // a later message of the conversation has succeeded, so this task no longer blocks others
+	isPoison     bool // mayPass was true before the last failure
 	isExpendable bool // see poisonRetention
 }
 
@@ -47,29 +47,29 @@ func (t *task) hasFailed() bool { return !t.Since.IsZero() }
 func (t *task) isStored() bool  { return t.size > 0 }
 func (t *task) sender() string  { return t.Message.From.User }
 
-// queue has a bot's messages from their arrival until they are done, and decides which one is next.
-// bot_store.go says when a message is also in the store. web/client/src/bot-queue.ts has the same rules.
+// queue tracks a bot's messages from their arrival until they are done, and decides which message is next. bot_store.go explains
+// when a message is also stored. web/client/src/bot-queue.ts has the same rules.
 type queue struct {
 	client *Client
 
 	mu          sync.Mutex
 	tasks       map[Conversation][]*task // oldest first
-	turns       []Conversation           // the keys of tasks; the one whose last turn is longest ago comes first
+	turns       []Conversation           // the keys of tasks, least recently served first
 	running     map[Conversation]*task
 	count       uint64
-	succeededAt time.Time // the latest start of an attempt that has succeeded
+	succeededAt time.Time // when the latest successful attempt started
 
 	unacked  []*task         // by ticket
 	lastDone uint64          // the highest ticket of a message that is done
-	restored map[string]bool // the identities of what the store had at the start; the server delivers the unacked ones again
+	restored map[string]bool // the identities of the messages loaded from the store; the server redelivers any that are unacked
 	size     int
 	sizes    map[string]int // by sender
-	warnedAt time.Time      // of a full queue
+	warnedAt time.Time      // when a full queue was last logged
 }
 
 func identityOf(m *Message) string { return m.Conversation.String() + " " + m.From.User + " " + m.ID }
 
-// add takes a message that the core has lent.
+// add queues a message that the core has handed out.
 func (q *queue) add(m *Message, ticket uint64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -100,7 +100,7 @@ func (q *queue) insert(t *task) {
 	q.tasks[conv], q.count = append(q.tasks[conv], t), t.number
 }
 
-// headOf returns the task for which the conversation's later messages wait, or nil.
+// headOf returns the task that blocks the conversation's later messages, or nil.
 func (q *queue) headOf(conv Conversation) *task {
 	if i := slices.IndexFunc(q.tasks[conv], func(t *task) bool { return !t.isPassed }); i >= 0 {
 		return q.tasks[conv][i]
@@ -108,20 +108,21 @@ func (q *queue) headOf(conv Conversation) *task {
 	return nil
 }
 
-// mayPass reports whether a task seems to fail by itself, and not because of an outage.
+// mayPass reports whether later messages may overtake a task, because the message itself seems to cause the failure, rather than
+// an outage.
 func (t *task) mayPass(succeededAt time.Time) bool {
 	return t.hasFailed() && (succeededAt.After(t.Since) || time.Since(t.Since) >= longestHold)
 }
 
-// next returns a task that is due, or nil, and reserves its conversation. The conversations take turns.
-// head is the failing task behind which the due one waits, if there is one.
+// next returns a task that is due, or nil, and reserves its conversation. The conversations take turns. head is the failing task,
+// if any, that is queued ahead of the due task.
 func (q *queue) next(mayRetry bool) (head, due *task) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if len(q.running) >= botHandlers {
 		return nil, nil
 	}
-	// Retries and a sender's further conversations share half of the handlers, so that the others stay free.
+	// Retries and a sender's additional conversations share half of the handlers, so that the other half remains available.
 	senders, shared := map[string]bool{}, 0
 	for _, t := range q.running {
 		if t.hasFailed() || senders[t.sender()] {
@@ -183,7 +184,7 @@ func (q *queue) lastSuccess() time.Time {
 	return q.succeededAt
 }
 
-// succeed ends a task. An outage may have ended, so the conversation's waiting messages are due.
+// succeed completes a task. An outage may have ended, so the conversation's queued messages become due.
 func (q *queue) succeed(t *task, began time.Time) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -201,7 +202,7 @@ func (q *queue) succeed(t *task, began time.Time) {
 	q.remove(t)
 }
 
-// fail lets a task wait for half as long as it has been failing. succeededAt is from before the attempt.
+// fail schedules a retry after half the time for which the task has been failing. succeededAt was read before the attempt.
 func (q *queue) fail(t *task, replies []string, succeededAt time.Time, timeToLive time.Duration) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -238,7 +239,7 @@ func (q *queue) remove(t *task) {
 		q.turns = slices.DeleteFunc(q.turns, func(other Conversation) bool { return other == conv })
 	}
 	t.isDone, q.lastDone = true, max(q.lastDone, t.ticket)
-	q.ack(false) // first, or a crash could bring the message back as a new one
+	q.ack(false) // ack first, or a crash could redeliver the message as if it were new
 	if t.isStored() {
 		q.resize(t, 0)
 		q.write(Record{Key: t.key()})

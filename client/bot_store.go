@@ -14,13 +14,13 @@ import (
 	"github.com/rookery-im/rookery/client/internal/core"
 )
 
-// A message normally waits on the server, unacked, until it is done. The acks go in order, so one that fails
-// or is slow would hold up all others. Such a message moves to the store, with those that wait behind it.
+// A message normally remains on the server, unacked, until it is done. Acks are sent in order, so a failing or slow message would
+// block all others. Such a message moves to the store, together with the messages queued behind it.
 
 const (
 	queueCapacity = 64 << 20
-	smallestTask  = 4 << 10         // what a stored message counts as at least, which also limits their number
-	slowTask      = 5 * time.Second // a message that is not done by then moves to the store if it is in the way
+	smallestTask  = 4 << 10         // the minimum size charged for a stored message, which also limits the number of messages
+	slowTask      = 5 * time.Second // a message that takes longer moves to the store if it blocks other messages
 
 	keyTask = core.KeyBot + "aside/" // + 16 decimal digits: JSON of task
 )
@@ -28,11 +28,11 @@ const (
 func (t *task) key() string { return fmt.Sprintf("%s%016d", keyTask, t.number) }
 
 func (t *task) record() Record {
-	value, _ := json.Marshal(t) // it cannot fail with these field types
+	value, _ := json.Marshal(t) // Marshal cannot fail with these field types
 	return Record{Key: t.key(), Value: value}
 }
 
-// loadQueue makes all messages due, because a start may bring a repaired handler.
+// loadQueue makes all stored messages due, because the handler may have been fixed before this start.
 func loadQueue(c *Client) (*queue, error) {
 	var records map[string][]byte
 	if _, err := c.request(context.Background(), request{inspect: func(m *core.Machine) { records = m.BotRecords() }}); err != nil {
@@ -67,7 +67,7 @@ func (q *queue) resize(t *task, size int) {
 	t.size = size
 }
 
-// save stores the messages that would hold up others, in the order of their arrival.
+// save stores the messages that would block others, in the order of their arrival.
 func (q *queue) save() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -92,7 +92,7 @@ func (q *queue) save() {
 	q.ack(isCrowded)
 }
 
-// store reports whether there was room.
+// store writes a task to the store, and reports whether there was space for it.
 func (q *queue) store(t *task) bool {
 	if t.isDeleted {
 		q.remove(t)
@@ -121,8 +121,9 @@ func (q *queue) store(t *task) bool {
 	return true
 }
 
-// victim returns the task to drop from a full queue, or nil. A sender who has a poison message and fills a tenth of the
-// queue loses their newest message, so that a flood pushes out nobody else's. Otherwise the oldest expendable task goes.
+// victim returns the task to drop from a full queue, or nil. If the largest sender has a poison message and fills 10% of the
+// queue, that sender's newest message is dropped, so that a flood evicts no other sender's messages. Otherwise the oldest
+// expendable task is dropped.
 func (q *queue) victim() *task {
 	largest := slices.Max(slices.Collect(maps.Values(q.sizes)))
 	var newest, oldest *task
@@ -146,8 +147,9 @@ func (q *queue) victim() *task {
 	return oldest
 }
 
-// ack takes the messages that are done. A stored message stays unacked until a later one is done, or the core will soon lend no
-// more events. So a bot whose handler fails for all messages loses none if it is deployed again without its store.
+// ack acknowledges the messages that are done. A stored message remains unacked until a later message is done, or until the core
+// nears its limit of unacked events. So if the handler fails for all messages, redeploying the bot without its store loses no
+// message.
 func (q *queue) ack(isCrowded bool) {
 	var unacked []*task
 	for _, t := range q.unacked {

@@ -26,7 +26,7 @@ type Post struct {
 	Mentions []string
 	// RemovedBy is as in Message.
 	RemovedBy string
-	// Lifetime is as in Message.
+	// Lifetime has the same meaning as in Message.
 	Lifetime Timer
 }
 

@@ -34,10 +34,11 @@ type Message struct {
 	RemovedBy string
 	// Expires is the end of the TTL that the sender has chosen, or 0. A message from the history has none.
 	Expires Time `json:",omitempty"`
-	// Lifetime is the disappearing timer under which the message was written, or zero. It tells a device of a timer that the
-	// device has missed; docs/reference/content.md has the rules. A message from the history has none.
+	// Lifetime is the disappearing timer that was in effect when the message was written, or zero. It lets a device learn of a
+	// timer that it missed; docs/reference/content.md has the rules. A message from the history has no lifetime.
 	Lifetime Timer `json:",omitzero"`
-	// FirstDevice is set in a backend's direct message if the sender's name has had an earlier owner. It is this owner's first device.
+	// FirstDevice is set in a direct message from a backend, if an earlier account had the sender's user id. It is the first device of
+	// the current account.
 	FirstDevice uint32 `json:",omitempty"`
 }
 

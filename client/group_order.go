@@ -10,14 +10,14 @@ import (
 )
 
 const (
-	// earlierWait bounds awaitEarlier, because a message that is stuck must not keep an admin from banning someone.
+	// earlierWait limits awaitEarlier, because a stuck message must not prevent an admin from banning someone.
 	earlierWait = 10 * time.Second
-	// deletionsWait bounds finishDeletions.
+	// deletionsWait limits how long finishDeletions waits.
 	deletionsWait = 2 * time.Second
 )
 
-// changeGroup is groupCall for a change of the members or the settings. A REST call would otherwise overtake the
-// messages in the outbox, and so change who gets them.
+// changeGroup is groupCall for a change to the members or the settings. It first waits for the messages in the outbox. The REST
+// call would otherwise overtake those messages, and change who receives them.
 func (c *Client) changeGroup(ctx context.Context, what, method, group, below string, in, out any) error {
 	c.awaitEarlier(ctx, group)
 	endsMembership := below == "" || below == "/members/"+segment(c.Status().Self.User)
@@ -27,7 +27,8 @@ func (c *Client) changeGroup(ctx context.Context, what, method, group, below str
 	return c.groupCall(ctx, what, method, group, below, in, out)
 }
 
-// awaitEarlier waits for the results of the messages that are now queued for a group. It leaves the call half of its time.
+// awaitEarlier waits for the results of the messages that are currently queued for a group. It uses at most half of the time
+// until ctx's deadline.
 func (c *Client) awaitEarlier(ctx context.Context, group string) {
 	patience := earlierWait
 	if deadline, ok := ctx.Deadline(); ok {
@@ -58,7 +59,8 @@ func (c *Client) unsentIDs(group string) (ids []string) {
 	return ids
 }
 
-// finishDeletions lets an encrypted deletion reach the server's history and the former members, which only a member can ask for.
+// finishDeletions waits for encrypted deletions to reach the server's history and the former members. Only a current member can
+// request that.
 func (c *Client) finishDeletions(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, deletionsWait)
 	defer cancel()

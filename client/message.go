@@ -95,8 +95,8 @@ type Draft struct {
 	// TTL is how long the message may wait for a device; 0 leaves it to the server.
 	TTL  time.Duration
 	Push Push
-	// Lifetime is the conversation's last timer, also one that is off. It travels in the ciphertext, so that the message
-	// disappears also on a device that has missed the timer. The server gives plaintext its lifetime by itself.
+	// Lifetime is the conversation's latest timer, even if that timer is off. It is sent in the ciphertext, so that the message
+	// also disappears on a device that missed the timer. For plaintext, the server sets the lifetime automatically.
 	Lifetime Timer
 	// Mentions are users to notify even if they have muted the group. The server sees them, also in an
 	// encrypted conversation.
@@ -112,7 +112,7 @@ type Draft struct {
 	// one when the message is encrypted, the message fails with ReasonResetWhileWaiting.
 	SafetyNumber string
 
-	knownDevice uint32 // of a bot's reply; see Send.known_device
+	knownDevice uint32 // set for a bot's reply; see Send.known_device
 }
 
 // DevicePayload is the payload for one device.
@@ -144,7 +144,7 @@ type Sent struct {
 	Duplicate bool
 	// Encrypted is true if the client encrypted the message.
 	Encrypted bool
-	// Lifetime is that of the Draft, if the client encrypted the message.
+	// Lifetime is the Draft's Lifetime, if the client encrypted the message.
 	Lifetime Timer
 	// Rewritten is set if the server's before-send hook has replaced the payload. Show it in
 	// place of what was sent.

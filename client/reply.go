@@ -19,11 +19,11 @@ import (
 
 // Incoming is a message in one call of a bot's Handler.
 //
-// A reply's id is derived from the message and from the reply's place among those of the call.
+// A reply's id is derived from the message and from the reply's position among the call's replies.
 // So a handler that runs again does not send its replies twice, and gets Sent.Duplicate, normally without an order.
 //
-// A direct reply goes only to the account that has sent the message, and never to a later owner of its name.
-// It does not wait for a full mailbox, or for a conversation that stays unavailable. It stays queued, and returns without an order.
+// A direct reply goes only to the account that has sent the message, and never to a new account with the same user id.
+// If the mailbox is full or the conversation remains unavailable, the reply stays queued, and the call returns without an order.
 type Incoming struct {
 	*Message
 	// Client is the bot's client, for all other calls.
@@ -35,7 +35,7 @@ type Incoming struct {
 	drafts  atomic.Int64 // streamed replies that are not sent yet
 	leftOut []string     // the ids of the replies that earlier calls have sent
 	queued  sync.Map     // has the ids of this call's replies, except the refused ones
-	refused sync.Map     // has the causes of the final refusals among this call's replies
+	refused sync.Map     // the causes of this call's permanently refused replies
 
 	timedOut atomic.Bool
 }
@@ -81,13 +81,13 @@ func (m *Incoming) NewReply() *Reply {
 	return &Reply{ID: uuid.UUID(sum[:16]).String(), to: m}
 }
 
-// cause identifies an *Error that may have passed through the handler of another language.
+// cause identifies an *Error, even after it has passed through a handler written in another language.
 type cause struct {
 	code   Code
 	reason string
 }
 
-// isFinal reports whether a handler has failed with the refusal of a reply that no later attempt could send.
+// isFinal reports whether a handler failed because a reply was refused permanently, so that a retry cannot succeed.
 func (m *Incoming) isFinal(failure error) (isRefused bool) {
 	if e, ok := errors.AsType[*Error](failure); ok {
 		_, isRefused = m.refused.Load(cause{e.Code, e.Reason})
@@ -141,7 +141,7 @@ func (r *Reply) Add(ctx context.Context, piece string) error {
 		r.to.drafts.Add(1)
 	}
 	if r.text.Len() <= draftBytes {
-		_ = c.stream(ctx, r.to.Conversation, r.ID, r.text.String(), r.to.knownDevice()) // Send reports any error that lasts
+		_ = c.stream(ctx, r.to.Conversation, r.ID, r.text.String(), r.to.knownDevice()) // Send reports any persistent error
 	}
 	return wrap("reply", ctx.Err())
 }

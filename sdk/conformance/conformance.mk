@@ -1,7 +1,7 @@
 # One scenario for all SDKs. README.md describes it.
 
 SDKS ?= go typescript $(LANGUAGES)
-# Files of web/test/conformance. CI runs the first for every change, and the others with --all.
+# Files of web/test/conformance. CI runs the first file for every change, and the other files with --all.
 PARTS ?= scenario $(OTHER_PARTS)
 OTHER_PARTS := bots failures defaults
 

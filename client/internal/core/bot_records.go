@@ -22,7 +22,8 @@ func (m *Machine) BotRecords() map[string][]byte { return maps.Clone(m.inbox.bot
 // TimeToLive returns how long the server lets a message wait, or 0 if no welcome has said that.
 func (m *Machine) TimeToLive() time.Duration { return m.conn.timeToLive }
 
-// excused counts a bot's messages for full mailboxes, if the outbox is at its limit. They must not stop the bot, which adds none to them.
+// excused counts a bot's messages that are queued for full mailboxes, if the outbox is at its limit. These messages must not stop the
+// bot, which queues no further messages for those mailboxes.
 func (o *outbox) excused() (n int) {
 	if !o.inbox.lending || o.undecided < o.env.cfg.QueueLimit {
 		return 0
@@ -35,7 +36,7 @@ func (o *outbox) excused() (n int) {
 	return n
 }
 
-// IsMailboxFull reports whether messages to a conversation wait because the recipient's mailbox is full.
+// IsMailboxFull reports whether messages to a conversation are blocked because the recipient's mailbox is full.
 func (m *Machine) IsMailboxFull(c *clientpb.Conversation) bool {
 	l := m.outbox.lanes[laneKey(c)]
 	return l != nil && l.full && len(l.list) > 0

@@ -86,7 +86,7 @@ type connection struct {
 	watch          []string
 	history        bool // the server keeps it
 	keepsOrder     bool // the server takes Send.keep_order
-	checksDevice   bool // the server takes Send.known_device
+	checksDevice   bool // the server accepts Send.known_device
 	timeToLive     time.Duration
 	cannot         Rules
 }

@@ -160,7 +160,8 @@ type Result struct {
 	Kept bool
 	// Rewritten is the message as its recipients get it, if the server has replaced its payload.
 	Rewritten *clientpb.Send
-	// Local has the unknown fields of an encrypted message's Send, in which the SDK stores values of its own.
+	// Local contains the unknown protobuf fields of an encrypted message's Send. The SDK stores its private values in these
+	// fields.
 	Local []byte
 }
 

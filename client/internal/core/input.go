@@ -19,7 +19,8 @@ type Queue struct {
 	// After is the id of an earlier message. If that waits to report a refusal which concerns its conversation, Send gets the same.
 	After string
 	Call  uint64
-	// Reply marks a bot's reply. Its caller gets ErrStalled instead of waiting for a full mailbox, or a conversation that stays unavailable.
+	// Reply marks a bot's reply. If the mailbox is full or the conversation remains unavailable, the caller gets ErrStalled instead of
+	// waiting.
 	Reply bool
 }
 

@@ -39,8 +39,8 @@ type lane struct {
 	tries    int
 	queued   bool // in outbox.runnable
 	sealing  bool // it waits for the cipher
-	stalled  bool // it was last held for a quarantine or a full mailbox, or has long been unavailable
-	full     bool // the recipient's mailbox was full, and has taken nothing since
+	stalled  bool // the lane was last blocked by a quarantine or a full mailbox, or has long been unavailable
+	full     bool // the recipient's mailbox was full, and has accepted nothing since
 	accepted bool // the last answer on this connection was "sent"
 	// ahead is set while the last message sent has a payload for each device. The next waits for an
 	// answer if the whole outbox has that many in flight. See pace.
@@ -413,7 +413,7 @@ const stalledAfter = 6
 // ErrStalled answers the caller of a reply that stays queued for a stalled conversation.
 var ErrStalled = errors.New("the conversation stays unavailable")
 
-// releaseReplies ends the wait of a bot's handlers for a stalled conversation, so that they are free for others.
+// releaseReplies unblocks the bot's handlers that wait for a stalled conversation, so that they can serve other conversations.
 func (o *outbox) releaseReplies(l *lane) {
 	if !l.held || !l.stalled {
 		return
@@ -487,7 +487,7 @@ func (o *outbox) report(e *entry, frame *clientpb.ServerFrame) {
 	o.settledEvent(e, result)
 }
 
-// describe sets Local or Rewritten. The server has no say in the content of an encrypted message.
+// describe sets Local or Rewritten. The server may not rewrite an encrypted message.
 func (r *Result) describe(s *clientpb.Send) {
 	if r.Encrypted {
 		r.Local = s.ProtoReflect().GetUnknown()

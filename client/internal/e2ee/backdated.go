@@ -26,8 +26,8 @@ func (en *env) noteTime(in Incoming) (backdated bool) {
 	return in.TimeMs < newest-backdatedBy.Milliseconds()
 }
 
-// trustedLifetime returns what counts of a message's lifetime. A change has none, because it ends with its target.
-// A backdated message must not set the chat's timer, just as a backdated timer must not.
+// trustedLifetime returns the part of a message's lifetime that can be trusted. A control message has no lifetime, because it
+// disappears with its target. A backdated message must not set the chat's timer, just as a backdated timer must not.
 func trustedLifetime(h header, backdated bool) Lifetime {
 	switch {
 	case h.Kind == KindControl:

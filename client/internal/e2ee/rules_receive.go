@@ -7,26 +7,26 @@ import (
 	"slices"
 )
 
-// These rules decide what a received message is taken for.
+// These rules decide how a received message is classified.
 //
 //   - Plaintext in an encrypted conversation is Downgraded, and stored deletions and timers are dropped
 //     (isEncrypted, isSealed, forOtherDevices, Judge). The server can write plaintext.
 //   - The encrypted header must match the session and the entry (fitsSession, fitsSenderKey, fitsEntry,
 //     isAnsweredBy). The server can relabel a message.
-//   - A message is accepted once (isReplay, isNewSignal). A repair or a new session passes the ratchet.
-//   - What has passed the server as a key carries no content (isDisguised, isKeyOnly, passesBlock). Such a
-//     message has avoided blocks and moderation.
-//   - Where only admins may send, a member only reacts and deletes (exceedsRestriction). The server cannot tell those
-//     from a timer or an edit.
-//   - Each field of a control has its own senders (rightsOf). README.md says who is trusted for what.
+//   - A message is accepted once (isReplay, isNewSignal). The ratchet alone would accept a replay in a repair or a new session.
+//   - A message that the server relayed as a key may carry no content (isDisguised, isKeyOnly, passesBlock). Such a
+//     message has bypassed blocks and moderation.
+//   - Where only admins may send, a member may only react and delete (exceedsRestriction). The server cannot
+//     distinguish a reaction or a deletion from a timer or an edit.
+//   - Each field of a control message has its own permitted senders (rightsOf). README.md says who is trusted for what.
 //   - A device confirms a message or a change if its ack proves nothing (mustConfirm). An unapproved device
 //     acks too.
 //   - A confirmation without a certificate waits for the directory (mayHaveLostCertificate). A store from before
 //     the approval has no certificate, and a confirmation is not repeated.
-//   - Whatever an application has sent is reported if it cannot be read, and a key is not (isReportable,
+//   - An unreadable application message is reported, but an unreadable key is not (isReportable,
 //     owesReport). An edit that is lost leaves two versions of a chat.
 //   - A stranger's key, repair or signal gets no answer (isStranger, mayRequest, mayAnswer). An answer would show
-//     who is online. A stranger's change is reported, because its receipt shows as much.
+//     who is online. A stranger's change is reported, because its receipt already shows who is online.
 
 func (ib *inbox) isEncrypted(c Conversation) bool {
 	// Apps key a conversation by its id alone, so the server must gain nothing by putting it in the other field.
@@ -161,7 +161,7 @@ func isDisguised(in Incoming, h header) bool {
 	return h.Kind != KindControl || isKeyOnly(in)
 }
 
-// restrictedMark is the mention that the server adds to the message of a member who may not send. See actors/group.
+// restrictedMark is the mention that the server adds to a message from a member who may not send. See actors/group.
 const restrictedMark = "*restricted"
 
 // exceedsRestriction reports whether a member who may not send has sent more than a reaction or a deletion.

@@ -29,10 +29,10 @@ type Conversation struct {
 
 func (c Conversation) String() string { return c.User + ":" + c.Group }
 
-// Lifetime is the disappearing timer under which a message was written. The zero value states none.
+// Lifetime is the disappearing timer that was in effect when a message was written. The zero value means no lifetime.
 type Lifetime struct {
 	Seconds uint32 `json:"seconds,omitempty"`
-	// Time is that of the message that set the timer. Without it, Seconds applies to this message alone.
+	// Time is the time of the message that set the timer. If it is zero, Seconds applies only to this message.
 	Time uint64 `json:"time,string,omitempty"`
 }
 
@@ -123,7 +123,7 @@ type Incoming struct {
 	ReplyTo      string       `json:"replyTo,omitempty"`
 	Payload      []byte       `json:"payload,omitempty"`
 	Mentions     []string     `json:"mentions,omitempty"`
-	// Lifetime is the server's word in plaintext, and otherwise the sender's.
+	// Lifetime comes from the server in a plaintext message, and from the sender in an encrypted message.
 	Lifetime Lifetime `json:"lifetime,omitzero"`
 	// RemovedBy is the server's word in plaintext. In an encrypted deletion it is the sender, if that is
 	// an admin who may delete the target.

@@ -32,10 +32,10 @@ var uncleanable = []string{
 	"IIRO", "IIRS", "MMOR", "IIU\x00", "II\x1a\x00", "FUJIFILMCCD", "FOVb", "\x00MRM", // other raw photos
 	"\x00\x00\x00\x0cJXL ", "\x00\x00\x00\x0cjP  ", "8BPS", // JPEG XL, JPEG 2000 and Photoshop
 	"\x00\x00\x01\xba", "\x06\x0e\x2b\x34", "\x30\x26\xb2\x75", "FLV\x01", // MPEG-PS, MXF, Windows Media and FLV
-	"\x89PNG", // with a damaged signature, or package picture would have taken it
+	"\x89PNG", // a PNG with a damaged signature; package picture handles intact PNGs
 }
 
-// taggedRecordings begin Matroska and WebM, MP3 and AAC, Ogg, FLAC, WAV, AIFF and CAF.
+// taggedRecordings are the signatures of Matroska and WebM, MP3 and AAC, Ogg, FLAC, WAV, AIFF and CAF.
 var taggedRecordings = []string{"\x1a\x45\xdf\xa3", "ID3", "OggS", "fLaC", "RIFF", "RF64", "BW64", "FORM", "caff"}
 
 // Strip returns a file of the same size without its metadata. It is not for the images that package picture converts.
@@ -47,7 +47,7 @@ func Strip(data io.ReaderAt, size int64) (io.ReaderAt, error) {
 	switch {
 	case slices.ContainsFunc(uncleanable, begins), string(head[4:]) == "ftypcrx ": // Canon's raw format
 		f.check(false)
-	case begins("RIFF") && string(head[8:]) == "WEBP": // damaged, or package picture would have taken it
+	case begins("RIFF") && string(head[8:]) == "WEBP": // a damaged WebP; package picture handles intact files
 		f.check(false)
 	case begins("RIFF") && string(head[8:]) == "AVI ", f.isTransportStream(): // cameras write the place between or into the frames
 		f.check(false)
@@ -65,7 +65,7 @@ func Strip(data io.ReaderAt, size int64) (io.ReaderAt, error) {
 	return f, f.err
 }
 
-// sortBlanks also refuses blanks that overlap.
+// sortBlanks sorts the blanks, and refuses blanks that overlap.
 func (f *file) sortBlanks() {
 	f.blanks = slices.DeleteFunc(f.blanks, func(b blank) bool { return b.from == b.to })
 	slices.SortFunc(f.blanks, func(a, b blank) int { return cmp.Compare(a.from, b.from) })

@@ -30,11 +30,12 @@ var (
 	// textTrack finds the CodecID of a Matroska track of subtitles or metadata, where dashboard cameras write their route.
 	textTrack = regexp.MustCompile(`(?s)\x86.(S_TEXT/|D_WEBVTT/)`)
 
-	// barePlaceTag is for CAF, which writes names as it writes values. It takes a string that is only such a name.
+	// barePlaceTag is for CAF, which encodes tag names and values alike. It matches a string that consists only of a location
+	// tag's name.
 	barePlaceTag = regexp.MustCompile(`[\x00-\x1f][^A-Z]?([\w.:/]*[_.:/])?(GPS|GEO){0,2}` + placeWord + `(INATES|[_.:/-][\w.:/-]+)?[\x00-\x1f]`)
 )
 
-// hasLocationTag searches the ends of a recording for a location's tag, or a track that may hold one.
+// hasLocationTag searches the start and end of a recording for a location tag, or for a track that may contain a location.
 func (f *file) hasLocationTag() bool {
 	n := min(f.size, tagBytes)
 	tail := max(n, f.size-n)

@@ -73,7 +73,7 @@ internal class Bot(private val client: Client, private val timeout: Duration?, p
         // An expired withTimeout in the handler is a failure too. The end of the run is none.
         val interrupted = !currentCoroutineContext().isActive
         val failure = (error as? RookeryException)?.failure
-        val isRefusal = failure != null && failure in message.refusals // the library logs it
+        val isRefusal = failure != null && failure in message.refusals // the library logs a refusal
         val isLogged = !interrupted && !isRefusal && "quiet" !in item
         if (error != null && isLogged) log(Level.SEVERE, "the handler has thrown an exception", error)
         val outcome = Fields().with("number", number).with("error", if (isRefusal) error.toString() else error?.javaClass?.name)

@@ -49,7 +49,7 @@ public class Client private constructor(override val session: Session) : Calls()
      */
     public suspend fun runBot(handler: MessageHandler): Unit = runBot(null, handler)
 
-    /** Is [runBot] with the [timeout] of [Client.run]. */
+    /** Like [runBot], with the [timeout] of [Client.run]. */
     public suspend fun runBot(timeout: Duration?, handler: MessageHandler) {
         check(!isBot.getAndSet(true)) { "The client runs a bot already." }
         session.slot.stop(Failure("failed_precondition", "the client runs a bot, which takes all events"))
@@ -91,14 +91,14 @@ public class Client private constructor(override val session: Session) : Calls()
             create(config, issuerToken, tokenSource).apply { closeOnFailure { session.call("connect", Fields()) {} } }
 
         /**
-         * Runs a bot. It waits for the server, logs in or registers, and calls [handler] for each readable message of another user.
-         * It handles up to 16 conversations at once, each in order. It retries a failing message until it expires.
+         * Runs a bot. It waits for the server, logs in or registers, and calls [handler] for each readable message from another user.
+         * It handles up to 16 conversations concurrently, each in order. It retries a failing message until it expires.
          * After [timeout], 5 minutes by default, it cancels the handler's coroutine, and counts a failure.
          *
-         * Ctrl-C, SIGTERM and cancellation give running handlers two seconds, and close the client. Unfinished messages come again.
+         * Ctrl-C, SIGTERM and cancellation give running handlers two seconds, and close the client. Unfinished messages are redelivered.
          * It also returns after [close]. [open] describes [issuerToken] and [tokenSource].
          *
-         * @throws RookeryException at any other end, such as a wrong password or an unlinked device.
+         * @throws RookeryException if the bot stops for any other reason, such as a wrong password or an unlinked device.
          */
         public suspend fun run(
             config: Config,

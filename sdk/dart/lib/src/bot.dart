@@ -23,7 +23,8 @@ final class IncomingMessage {
   /// The message with all its fields.
   final Message event;
 
-  /// Is cancelled at the bot's timeout, and at its end. Replies then fail.
+  /// Is cancelled when the handler times out or the bot stops. Replies then
+  /// fail.
   final cancellation = Cancellation();
   final Session _session;
   final int _attempt;
@@ -195,7 +196,7 @@ final class Bot {
       failure = '${error.runtimeType}';
       if (error is RookeryException) refusal = error;
       if (message._refusals.contains(error)) {
-        failure = '$error'; // the library logs it
+        failure = '$error'; // the library logs the failure
       } else if (!_ended && !item.isQuiet) {
         log(LogLevel.error, 'the handler has thrown', error, trace);
       }

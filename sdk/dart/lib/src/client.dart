@@ -69,16 +69,17 @@ interface class RookeryClient extends RookeryCalls {
   }
 
   /// Runs a bot. It waits for the server, logs in or registers, and calls
-  /// [handler] for each readable message of another user.
+  /// [handler] for each readable message from another user.
   ///
-  /// It handles up to 16 conversations at once, each in order. It retries a
+  /// It handles up to 16 conversations in parallel, each in order. It retries a
   /// failing message until it expires. A handler also fails after [timeout],
   /// 5 minutes by default, which cancels [IncomingMessage.cancellation].
   ///
   /// After Ctrl-C, SIGTERM or [cancellation], it gives running handlers two
-  /// seconds, closes the client and returns. Unfinished messages come again.
-  /// It also returns after [close]. Any other end, such as a wrong password, is
-  /// a [RookeryException]. [open] describes the three ways to log in.
+  /// seconds, closes the client and returns. Unfinished messages are
+  /// redelivered. It also returns after [close]. If the bot stops for any other
+  /// reason, such as a wrong password, it throws a [RookeryException].
+  /// [open] describes the three ways to log in.
   static Future<void> run(
     RookeryConfig config,
     MessageHandler handler, {

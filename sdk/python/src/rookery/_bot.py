@@ -33,7 +33,7 @@ class Attempt:
     call: Callable[[str, dict[str, Any], Timeout], Any]
     number: int
     replies: list[Coroutine[Any, Any, Sent]] = field(default_factory=list)
-    refusals: list[RookeryError] = field(default_factory=list)  # of its replies
+    refusals: list[RookeryError] = field(default_factory=list)  # refused replies
 
     @contextmanager
     def sending(self) -> Iterator[None]:

@@ -178,7 +178,7 @@ class Session:
             failure = type(cause).__name__
             if isinstance(cause, RookeryError):
                 code, reason = cause.code, cause.reason
-            if cause in refusals:  # the library logs it
+            if cause in refusals:  # the library logs a refusal
                 failure = str(cause)
             elif not self.closing and not item.get("quiet"):
                 _log.exception("the handler has raised for message %s", item["message"]["id"])
