@@ -64,7 +64,7 @@ export function Login({ enter }: { enter: Enter }) {
       await linkDevice(enter, { user, password });
       if (link) navigate("");
     } catch (error) {
-      if (isCreated) setRegistering(false); // only the login is left to repeat
+      if (isCreated) setRegistering(false); // only the login needs to be retried
       if (error instanceof RookeryError && error.reason === "invite_required") setAsksFor("invite");
       if (error instanceof RookeryError && error.reason === "registration_refused") setAsksFor("proof");
       setError(explain(error, invite !== ""));

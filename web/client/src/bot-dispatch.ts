@@ -12,7 +12,7 @@ import type { ClientEvent, ConnectionState, Conversation, GroupTimer, IncomingEv
 const conversationsAtOnce = 16;
 /** The most events that are taken, from the oldest unfinished one on. */
 const eventsAhead = 256;
-/** A message that is not done by then moves to the store if it is in the way. */
+/** A message that takes longer than this moves to the store if it blocks other messages. */
 const slowTask = 5000;
 const tick = 1000;
 /** For a server whose welcome has none. */
@@ -47,18 +47,21 @@ export class Bot implements Handler {
   readonly #parts: BotParts;
   readonly #running = new Map<Conversation, { task: Task; ended: Promise<void> }>();
   readonly #attempts = new Set<Attempt>();
-  /** The offered messages. One is `ready` once the store knows of its deletion or timer, and has a task unless the handler skips it. */
+  /**
+   * The offered messages. A message is `ready` once any deletion or timer in it has been applied to the store. It has a task unless the
+   * handler skips it.
+   */
   readonly #offered = new WeakMap<StoredEvent, { ready: boolean; task?: Task }>();
-  /** The conversations whose messages wait because the recipient's mailbox is full. */
+  /** The conversations that are blocked because the recipient's mailbox is full. */
   readonly #fullMailboxes = new Set<Conversation>();
-  /** The last of the steps that use the store one at a time. */
+  /** The tail of the chain of steps that use the store. The steps run one at a time. */
   #steps: Promise<unknown> = Promise.resolve();
   #isSaving = false;
-  /** Whether an offer since the last tick has had an unfinished message that holds up the inbox. */
+  /** Whether an offer since the last tick contained an unfinished message that blocks the inbox. */
   #isCrowded = false;
   #finishing: Promise<void> | undefined;
   #ended = false;
-  /** The calls of the handler that have not returned, which include those that ignore their signal. */
+  /** The number of handler calls that have not returned, including calls that ignore their signal. */
   openCalls = 0;
 
   constructor(parts: BotParts) {
@@ -75,8 +78,9 @@ export class Bot implements Handler {
   }
 
   /**
-   * A stored message stays unacked until a later one is done, or the acks hold up the bot. So a bot whose handler fails for all
-   * messages loses none if it is deployed again without its store. An encrypting client has already acked such a message.
+   * A stored message remains unacked until a later message is done, or until the missing acks would block the bot. So if the
+   * handler fails for all messages, redeploying the bot without its store loses no message. An encrypting client has already
+   * acked such a message.
    */
   offer(events: StoredEvent[]): StoredEvent | undefined {
     const { client, queue } = this.#parts;
@@ -151,12 +155,12 @@ export class Bot implements Handler {
     if (!offered.ready) void this.#inTurn(() => queue.apply(message)).then(() => (offered.ready = true)).then(wake);
   }
 
-  /** Runs a step after the earlier ones. After the end, the store may be another client's. */
+  /** Runs a step after the earlier steps. Once the bot has stopped, steps are skipped, because another client may own the store. */
   #inTurn(step: () => Promise<unknown>): Promise<unknown> {
     return (this.#steps = this.#steps.then(() => this.#ended || step()).catch((e: unknown) => this.#parts.log.thrown("the bot's store has failed", e)));
   }
 
-  /** Starts the tasks that are due, stores those that must wait, and lets the inbox ack. */
+  /** Starts the tasks that are due, stores the tasks that must wait, and lets the inbox ack. */
   #passTurn(): void {
     const { queue, stop, wake } = this.#parts;
     while (!stop.signal.aborted && this.#running.size < conversationsAtOnce) {
@@ -176,7 +180,7 @@ export class Bot implements Handler {
     void this.#inTurn(save).then(wake);
   }
 
-  /** Retries and a sender's further conversations share half of the handlers, so that the others stay free. */
+  /** Retries and a sender's additional conversations share half of the handlers, so that the other half remains available. */
   #mayStart(task: Task): boolean {
     if (this.#running.has(task.message.conversation) || (hasFailed(task) && this.#parts.client.state.status !== "online")) return false;
     const senders = new Set([...this.#running.values()].flatMap(({ task }) => (hasFailed(task) ? [] : task.message.from.user)));
@@ -193,7 +197,7 @@ export class Bot implements Handler {
       await queue.expire(this.#serverTime, [task]);
       if (stop.signal.aborted || task.isDone) return;
       const began = Date.now();
-      const replies = isMailboxFull ? [] : await this.#attempt(task); // or the replies would pile up in the outbox
+      const replies = isMailboxFull ? [] : await this.#attempt(task); // otherwise the replies would pile up in the outbox
       if (this.#ended) return;
       if (!replies) return queue.succeed(task, began);
       if (!stop.signal.aborted) await queue.fail(task, replies, succeededAt, client.state.timeToLiveMs ?? defaultTimeToLive);
@@ -220,7 +224,7 @@ export class Bot implements Handler {
     return client.request("GET", `/v1/groups/${conversation}`).then((group) => (group as { closed?: boolean }).closed === true, isGone);
   }
 
-  /** Calls the handler once. After a failure, which it logs, it returns the ids of the call's new replies. */
+  /** Calls the handler once. If the handler fails, logs the failure and returns the ids of the call's new replies. */
   async #attempt(task: Task): Promise<string[] | undefined> {
     const { client, timeout, log, stop } = this.#parts;
     const isQuiet = ++task.attempts > failuresLogged && !Number.isInteger(Math.log2(task.attempts));

@@ -1,7 +1,8 @@
-// A bot's messages from their arrival until they are done, and the choice of the next one. client/bot_queue.go has the same rules.
+// Tracks a bot's messages from their arrival until they are done, and decides which message is next.
+// client/bot_queue.go has the same rules.
 //
-// A message normally waits on the server, unacked. The acks go in order, so one that fails or is slow would hold up all others.
-// Such a message moves to the store, with those that wait behind it.
+// A message normally remains on the server, unacked. Acks are sent in order, so a failing or slow message would block all others.
+// Such a message moves to the store, together with the messages queued behind it.
 
 import { decodeRow, encodeRow } from "./chats/storage/encoding.js";
 import { isGroup } from "./ids.js";
@@ -10,44 +11,47 @@ import { keys, timerRecord, type Store } from "./store.js";
 import type { Conversation, GroupTimer, Message } from "./types.js";
 
 const capacity = 64 << 20;
-/** What a stored message counts as at least, which also limits their number. */
+/** The minimum size charged for a stored message, which also limits the number of messages. */
 const smallestSize = 4 << 10;
-/** How many changes of a direct chat's timer stay noted. */
+/** How many changes of a direct chat's timer are kept. */
 const timersKept = 16;
 const [shortestBackoff, longestBackoff] = [1000, 900_000];
-/** An outage and a poison message look alike until the handler succeeds for another message. A bot without other traffic takes a message for poison once it has failed for this long. */
+/**
+ * An outage and a poison message look alike until the handler succeeds for another message. A bot without other traffic treats a message as
+ * poison once it has been failing for this long.
+ */
 const longestHold = 3_600_000;
-/** A message that still fails while others succeed this much later may be dropped from a full queue. */
+/** A full queue may drop a message that has been failing for this long, if other messages succeed after that time. */
 const poisonRetention = 86_400_000;
 
 interface Saved {
   message: Message;
-  /** The ids of the replies that are sent. The server forgets an id sooner than the attempts end. */
+  /** The ids of the replies already sent. They are stored because retries outlast the server's deduplication. */
   replies: string[];
   /** The time of the first failure. */
   since?: number;
-  /** The seconds after which the message disappears, or 0. Absent until they are known. */
+  /** The number of seconds after which the message disappears, or 0. Absent until the timer is known. */
   timer?: number;
 }
 
 export interface Task extends Saved {
-  /** In the order of arrival. */
+  /** Keys sort in the order of arrival. */
   key: string;
-  /** 0 unless it is stored. */
+  /** 0 unless the task is stored. */
   size: number;
   arrivedAt: number;
-  /** The latest failure since the start of the bot. */
+  /** The latest failure since the bot started. */
   failedAt?: number;
   dueAt: number;
-  /** Since the start of the bot. */
+  /** Counted since the bot started. */
   attempts: number;
-  /** It has left the queue. */
+  /** The task has left the queue. */
   isDone?: boolean;
-  /** By its author, so it must not be stored. */
+  /** The author deleted the message, so it must not be stored. */
   isDeleted?: boolean;
-  /** A later message of the conversation has succeeded, so none waits for this one any more. */
+  /** A later message of the conversation has succeeded, so this task no longer blocks others. */
   isPassed?: boolean;
-  /** `mayPass` held before its last failure. */
+  /** `mayPass` was true before the last failure. */
   isPoison?: boolean;
   /** See `poisonRetention`. */
   isExpendable?: boolean;
@@ -65,7 +69,7 @@ function identityOf({ conversation, from, id }: Message): string {
   return `${conversation} ${from.user} ${id}`;
 }
 
-/** Reports whether a task seems to fail by itself, and not because of an outage. */
+/** Reports whether later messages may overtake a task, because the message itself seems to cause the failure, rather than an outage. */
 function mayPass({ since = Infinity }: Task, succeededAt: number): boolean {
   return succeededAt > since || Date.now() - since >= longestHold;
 }
@@ -73,17 +77,17 @@ function mayPass({ since = Infinity }: Task, succeededAt: number): boolean {
 export class Queue {
   readonly #store: Pick<Store, "list" | "write">;
   readonly #log: Log;
-  /** Each conversation's tasks, oldest first. The conversation whose last turn is longest ago comes first. */
+  /** Each conversation's tasks, oldest first. The least recently served conversation comes first. */
   readonly #tasks = new Map<Conversation, Task[]>();
   /** The tasks that are not stored, in the order of arrival. */
   readonly #unstored = new Set<Task>();
-  /** The identities of what the store had at the start. The server delivers the unacked ones again. */
+  /** The identities of the messages loaded from the store. The server redelivers any that are unacked. */
   readonly #restored = new Set<string>();
-  /** The room that each sender fills. */
+  /** The size of each sender's stored messages. */
   readonly #sizes = new Map<string, number>();
   #count = 0;
   size = 0;
-  /** The latest start of an attempt that has succeeded. */
+  /** When the latest successful attempt started. */
   succeededAt = 0;
 
   constructor(store: Pick<Store, "list" | "write">, log: Log) {
@@ -91,7 +95,7 @@ export class Queue {
     this.#log = log;
   }
 
-  /** All messages are due at a start, which may bring a repaired handler. */
+  /** Makes all stored messages due, because the handler may have been fixed before this start. */
   async load(): Promise<void> {
     for (const [key, value] of await this.#store.list(keys.botTask)) {
       const saved = decodeRow(value) as Saved;
@@ -101,7 +105,7 @@ export class Queue {
     }
   }
 
-  /** Returns the message's task, or nothing if the store had the message and it is done. */
+  /** Returns the message's task, or undefined if the message was loaded from the store and is already done. */
   add(message: Message): Task | undefined {
     const identity = identityOf(message);
     if (this.#restored.has(identity)) return this.#of(message.conversation).find((task) => identityOf(task.message) === identity);
@@ -113,7 +117,7 @@ export class Queue {
     return task;
   }
 
-  /** Returns a task that is due, after the failing one behind which it waits, if there is one. The conversations take turns. */
+  /** Returns a task that is due, preceded by the failing task, if any, that is queued ahead of it. The conversations take turns. */
   next(mayStart: (first: Task) => boolean): Task[] | undefined {
     for (const [conversation, tasks] of this.#tasks) {
       const head = this.#headOf(conversation);
@@ -129,7 +133,7 @@ export class Queue {
     return undefined;
   }
 
-  /** An outage may have ended, so the conversation's waiting messages are due. */
+  /** Completes a task. An outage may have ended, so the conversation's queued messages become due. */
   succeed(task: Task, began: number): Promise<void> {
     this.succeededAt = Math.max(this.succeededAt, began);
     for (const other of this.#of(task.message.conversation)) {
@@ -139,7 +143,7 @@ export class Queue {
     return this.#remove(task);
   }
 
-  /** Lets a task wait for half as long as it has been failing. `succeededAt` is from before the attempt. */
+  /** Schedules a retry after half the time for which the task has been failing. `succeededAt` was read before the attempt. */
   async fail(task: Task, replies: string[], succeededAt: number, timeToLive: number): Promise<void> {
     const isNews = !hasFailed(task) || replies.length > 0;
     const since = (task.since ??= Date.now());
@@ -153,7 +157,7 @@ export class Queue {
     else if (isNews && task.size > 0) await this.#write(task);
   }
 
-  /** Stores the messages that would hold up others, which include those that have arrived before `slowBefore`. Calls must not overlap. */
+  /** Stores the messages that would block others, including messages that arrived before `slowBefore`. Calls must not overlap. */
   async save(slowBefore: number): Promise<void> {
     for (const task of this.#unstored) {
       const mustStore = hasFailed(task) || Boolean(this.#headOf(task.message.conversation)?.size) || task.arrivedAt <= slowBefore;
@@ -165,11 +169,11 @@ export class Queue {
       const size = await this.#write(task);
       this.#unstored.delete(task);
       if (!task.isDone) this.#resize(task, size);
-      if (task.isDone || task.isDeleted) await this.#remove(task, true); // that may have happened during the write
+      if (task.isDone || task.isDeleted) await this.#remove(task, true); // either flag may have been set during the write
     }
   }
 
-  /** Obeys a deletion, and notes a direct chat's timer. */
+  /** Applies a deletion, or records a direct chat's timer. */
   async apply({ conversation, clock, from, content, replyTo, protection, removedBy }: Message): Promise<void> {
     const isTrusted = protection === undefined || protection === "encrypted";
     if (content.type === "timer" && isTrusted && !isGroup(conversation)) {
@@ -187,16 +191,16 @@ export class Queue {
     }
   }
 
-  /** Learns the timers of a conversation's stored messages. It calls `ask` if only the server knows one. */
+  /** Looks up the timers of a conversation's stored messages. It calls `ask` if a timer must be fetched from the server. */
   async learnTimers(due: Task[], ask: () => Promise<GroupTimer[] | undefined>): Promise<void> {
-    // The answer to the bot's own change of the timer can arrive after a later message.
+    // The response to the bot's own timer change can arrive after a later message.
     for (const task of due) if (task.size > 0) await this.#setTimer(task, await this.#notedTimer(task.message));
     const unknown = due[0] ? this.#of(due[0].message.conversation).filter(({ size, timer }) => size > 0 && timer === undefined) : [];
     const timers = unknown.length > 0 && (await ask());
     if (timers) for (const task of unknown) await this.#setTimer(task, timers.findLast(({ clock }) => clock < task.message.clock)?.seconds ?? 0);
   }
 
-  /** Removes the stored messages that have disappeared by this time of the server, or whose ttl has ended. */
+  /** Removes the stored messages that have disappeared or whose ttl has expired. `now` is the server's time. */
   async expire(now: number, tasks = [...this.#tasks.values()].flat()): Promise<void> {
     for (const task of tasks) {
       const { message, timer, size } = task;
@@ -209,7 +213,7 @@ export class Queue {
     return this.#tasks.get(conversation) ?? [];
   }
 
-  /** Returns the task for which the conversation's later messages wait. */
+  /** Returns the task that blocks the conversation's later messages. */
   #headOf(conversation: Conversation): Task | undefined {
     return this.#of(conversation).find(({ isPassed }) => !isPassed);
   }
@@ -222,7 +226,7 @@ export class Queue {
     return task;
   }
 
-  /** Returns the room that the task takes. */
+  /** Returns the size charged for the task. */
   async #write({ key, message, replies, since, timer }: Task): Promise<number> {
     const value = encodeRow({ message, replies, since, timer });
     await this.#store.write({ [key]: value }, true);
@@ -254,7 +258,10 @@ export class Queue {
     task.size = size;
   }
 
-  /** A sender who has a poison message and fills a tenth of the queue loses their newest message, so that a flood pushes out nobody else's. Otherwise the oldest expendable task goes. */
+  /**
+   * If the largest sender has a poison message and fills 10% of the queue, that sender's newest message is dropped, so that a flood evicts
+   * no other sender's messages. Otherwise the oldest expendable task is dropped.
+   */
   async #makeRoom(): Promise<boolean> {
     while (this.size >= capacity) {
       const largest = Math.max(...this.#sizes.values());

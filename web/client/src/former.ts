@@ -18,7 +18,7 @@ interface NewDevice extends DeviceName {
 /** The record `former`. `reason` is that of the refusal which has ended the login. */
 export interface Former extends DeviceName {
   reason?: string;
-  /** Unless the device is known to be unlinked, the last tokens serve to ask whether the chats may still stay. */
+  /** The last tokens, kept unless the device is known to be unlinked. They are used to ask the server whether the chats may be kept. */
   token?: string;
   refreshToken?: string;
 }
@@ -58,7 +58,10 @@ export function tokenPath({ serverId }: { serverId?: string }, reportLost: boole
   return query ? `/v1/tokens?${query}` : "/v1/tokens";
 }
 
-/** Asks whether the owner has since unlinked a device that the server had only lost, or whose token source had refused. Without an answer, the next `open` asks again. */
+/**
+ * Asks whether the owner has since unlinked a device that the server had only lost, or whose token source had refused it. If there is no
+ * response, the next `open` retries.
+ */
 export async function checkLostDevice(http: Http, store: Store): Promise<void> {
   const former = await formerOf(store);
   if (!former?.refreshToken) return;

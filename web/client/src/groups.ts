@@ -61,7 +61,7 @@ function codeOf(token: string): string {
 export class Groups {
   readonly #login: Login;
   readonly #cipher: CipherPort;
-  /** A change of the members or the settings would otherwise overtake the user's messages, and so change who gets them. */
+  /** Without this wait, a change to the members or the settings would overtake the user's messages, and change who receives them. */
   readonly #awaitEarlier: (group: string) => Promise<void>;
 
   constructor(login: Login, cipher: CipherPort, awaitEarlier: (group: string) => Promise<void>) {

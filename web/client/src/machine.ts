@@ -1,4 +1,4 @@
-// The requests and responses of client/internal/wasm, and the way to it. Bytes are base64.
+// The requests and responses of client/internal/wasm, and the code that calls it. Bytes are base64.
 // In React Native, native/platform.ts replaces this file.
 
 import type { WorkerReply, WorkerRequest } from "./wasm-worker.js";

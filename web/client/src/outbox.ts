@@ -60,7 +60,7 @@ interface Lane {
   failures: number;
   /** Set if the last answer on this connection was `sent`. */
   accepted?: boolean;
-  /** Set if it was last held for a quarantine, or has long been unavailable. In a bot, a full mailbox counts too. */
+  /** Set if the conversation was last blocked by a quarantine, or has long been unavailable. In a bot, a full mailbox counts too. */
   stalled?: Problem;
   /** Set while the cipher works on the first waiting message. It ends the cipher's wait for the server. */
   sealing?: AbortController;
@@ -329,7 +329,7 @@ export class Outbox {
       return changes;
     }
     if (record.sent && !record.own && send.kind === Kind.CONTROL) {
-      // No message brings this device's own timer back, and a bot needs it for the messages that it stores.
+      // A device does not receive its own timer message, but a bot needs the timer for the messages that it stores.
       const { conversation, content } = outgoingOf(record);
       if (content.type === "timer" && !isGroup(conversation)) Object.assign(changes, timerRecord(conversation, record.sent.clock, content.seconds));
     }

@@ -9,7 +9,7 @@ import { tabVersion } from "./tab-lock.js";
 
 const finishedKept = 256;
 
-/** A call without `versioned` cancels the one with its id. */
+/** A call without `versioned` cancels the earlier call with the same id. */
 export interface CipherCall {
   type: "cipher";
   id: string;

@@ -17,14 +17,14 @@ export type Pieces = Iterable<string> | AsyncIterable<string>;
 export interface BotMessage extends Message {
   /** Set if the content has the type `text`. */
   text?: string;
-  /** Aborts at the bot's timeout, and at its end. Pass it to whatever the handler waits for. */
+  /** Aborts when the handler times out or the bot stops. Pass it to whatever the handler waits for. */
   signal: AbortSignal;
   /**
    * Sends to the message's conversation, and resolves once the server has it. Pieces are shown as a draft, and then sent as one text, which must not be blank.
-   * The id follows from the message and the number of earlier replies, so a handler that is repeated sends nothing twice.
+   * The id is derived from the message and the number of earlier replies, so a retried handler sends nothing twice.
    * A reaction applies to the message. Other content quotes it only with the option `replyTo`.
-   * A direct reply goes only to the account that has sent the message, and never to a later owner of its name.
-   * It does not wait for a full mailbox, or for a conversation that stays unavailable: the reply stays queued, and resolves with the `order` 0.
+   * A direct reply goes only to the account that has sent the message, and never to a new account with the same user id.
+   * If the mailbox is full or the conversation remains unavailable, the reply stays queued, and resolves with the `order` 0.
    */
   reply(answer: Content | string | Pieces, options?: Omit<SendOptions, "id">): Promise<Message>;
 }
@@ -45,14 +45,14 @@ export function replyId({ conversation, from, id }: Message, place: number): str
   return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-8${hex.slice(13, 16)}-${variant}${hex.slice(17, 20)}-${hex.slice(20, 32)}`;
 }
 
-/** One call of a handler. It does not send the replies with the ids `leftOut`. */
+/** One call of a handler. Replies whose ids are in `leftOut` are not sent. */
 export class Attempt {
-  /** The ids of this call's replies that the outbox has got, and that were not refused. */
+  /** The ids of this call's replies that reached the outbox and were not refused. */
   readonly #queued = new Set<string>();
   readonly #replies: Promise<Message>[] = [];
   /** The ids of the replies whose result this call waits for. */
   readonly #awaited = new Set<string>();
-  /** The errors of the replies that no later attempt could send. */
+  /** The errors of the replies that were refused permanently. */
   readonly #refusals = new Set<unknown>();
   readonly #cancelled = new AbortController();
   readonly #sender: Sender;
@@ -74,7 +74,7 @@ export class Attempt {
     return this.#awaited.has(id);
   }
 
-  /** Returns the final refusal of a reply that is a handler's failure or its cause. */
+  /** If a handler's failure, or the cause of that failure, is the permanent refusal of a reply, returns that refusal. */
   refusalIn(failure: unknown): unknown {
     return [failure, failure instanceof Error && failure.cause].find((e) => this.#refusals.has(e));
   }
@@ -84,8 +84,8 @@ export class Attempt {
   }
 
   /**
-   * Also waits for the replies that the handler has not awaited, so that none is lost behind the ack, and returns the errors of all replies.
-   * It rejects once it is cancelled, even if the handler goes on.
+   * Runs the handler, and returns the errors of all replies. It also waits for replies that the handler did not await, so that no reply is
+   * lost after the ack. It rejects once the attempt is cancelled, even if the handler is still running.
    */
   async run(handler: (message: BotMessage) => unknown, timeout: number): Promise<unknown[]> {
     const { signal } = this.#cancelled;
@@ -106,7 +106,7 @@ export class Attempt {
 
   #reply(answer: Content | string | Pieces, options?: SendOptions): Promise<Message> {
     const sent = this.#send(answer, { ...options, id: replyId(this.#message, this.#replies.length) });
-    sent.catch(() => undefined); // a handler that does not await it must not end the process
+    sent.catch(() => undefined); // a reply that the handler does not await must not crash the process
     this.#replies.push(sent);
     return sent;
   }
@@ -124,7 +124,7 @@ export class Attempt {
     return this.#sendOrLeaveQueued(content, { ...(reacts && { replyTo }), ...options, ...pin });
   }
 
-  /** Does not wait for a stalled conversation, so that the handler is free for others. */
+  /** Does not wait for a stalled conversation, so that the handler can serve other conversations. */
   async #sendOrLeaveQueued(content: Content | string, options: SendOptions & { id: string }): Promise<Message> {
     const [{ conversation }, { id }] = [this.#message, options];
     let isRefused = false;

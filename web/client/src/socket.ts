@@ -18,7 +18,7 @@ export interface Session {
   readonly limits: Limits | undefined;
   /** Whether the server takes a send's `keepOrder`. */
   readonly keepsOrder: boolean;
-  /** Whether it takes the `knownDevice` of a send and of typing. */
+  /** Whether the server accepts `knownDevice` in send and typing frames. */
   readonly checksKnownDevice: boolean;
   /** Returns the frame's ref. */
   send(body: Body, onRefused?: (error: Problem) => void): number;

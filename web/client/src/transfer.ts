@@ -18,7 +18,7 @@ const largestPart = 8 << 20;
 /** An unfinished upload is on one node only. After this many failures in a row the client starts another. */
 const lostAfter = 4;
 
-/** Repeats an attempt until it succeeds, fails for good, or has stopped raising `progress`. */
+/** Retries an attempt until it succeeds, fails permanently, or stops increasing `progress`. */
 export async function persist<T>(attempt: () => Promise<T>, signal?: AbortSignal, progress = (): number => 0): Promise<T> {
   for (let failures = 0, furthest = 0; ; ) {
     try {

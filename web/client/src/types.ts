@@ -82,11 +82,11 @@ export interface Stamp {
  */
 export type Protection = "encrypted" | "unverified" | "downgraded" | "unreadable";
 
-/** The disappearing timer under which a message was written. docs/reference/content.md has the rules. */
+/** The disappearing timer that was in effect when a message was written. docs/reference/content.md has the rules. */
 export interface Lifetime {
   /** 0 if the timer was turned off. */
   seconds: number;
-  /** That of the message that set the timer. Without it, `seconds` applies to this message alone. */
+  /** The clock of the message that set the timer. Without it, `seconds` applies only to this message. */
   clock?: string;
 }
 
@@ -108,9 +108,9 @@ export interface Message extends Stamp {
   removedBy?: string;
   /** The end of the `ttlSeconds` that the sender has chosen, in the form of `time`. A message from the history has none. */
   expires?: number;
-  /** Tells of a timer that this device may have missed. A message from the server's history has none. */
+  /** Reports a timer that this device may have missed. A message from the server's history has no lifetime. */
   lifetime?: Lifetime;
-  /** Set in a backend's direct message if the sender's name has had an earlier owner. It is this owner's first device. */
+  /** Set in a direct message from a backend, if an earlier account had the sender's user id. It is the first device of the current account. */
   firstDevice?: number;
   /** Set if this message came as `unreadable` before. */
   replaces?: true;
@@ -124,7 +124,10 @@ export interface SendOptions {
   replyTo?: string;
   /** How long the message may wait on the server. */
   ttlSeconds?: number;
-  /** The conversation's last timer, also one that is off. It travels in the ciphertext. The server gives plaintext its lifetime by itself. */
+  /**
+   * The conversation's latest timer, even if that timer is off. It is sent in the ciphertext. For plaintext, the server sets the lifetime
+   * automatically.
+   */
   lifetime?: Lifetime;
   push?: "NONE" | "NORMAL" | "URGENT";
   /** Up to 64 users, who are notified even if they have muted the group. The server sees them in an encrypted conversation too. */

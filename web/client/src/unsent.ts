@@ -67,7 +67,7 @@ const earlierWaitMs = 10_000;
 
 /** Waits for the results of the messages that the user has sent to a conversation so far. */
 export async function awaitEarlier(client: { readonly outbox: Outgoing[] }, to: string): Promise<void> {
-  // A held message moves to the outbox, so that is read last.
+  // A held message moves to the outbox, so the outbox is read last.
   const unsent = async (): Promise<string[]> => [
     ...((await heldIds.get(client)?.(to).catch(() => undefined)) ?? []),
     ...client.outbox.filter(({ conversation }) => conversation === to).map(({ id }) => id),

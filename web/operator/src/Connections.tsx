@@ -9,7 +9,7 @@ type Query = Record<string, string>;
 const filters = { user: "User", address: "Address", node: "Node" };
 const peerColumns = ["User", "Device", "Node", "Address", "Client", "Transport", "Age"];
 
-/** Asks only on request, because each node walks all its connections for an answer. */
+/** Queries only on request, because each node iterates over all its connections to respond. */
 export function Connections() {
   const [query, setQuery] = useState<Query>();
 
@@ -46,7 +46,7 @@ export function RecentCloses({ user }: { user: string }) {
   return <Answer query={query} />;
 }
 
-/** Asks again for each new query object. */
+/** Repeats the request for each new query object. */
 function Answer({ query }: { query: Query }) {
   const [answer, setAnswer] = useState<Result<ConnectionList> & { query: Query }>();
   useEffect(() => {

@@ -34,7 +34,7 @@ export function sentence(text: string): string {
 
 const escapes: Record<string, string> = { '"': '\\"', "\\": "\\\\", "\n": "\\n", "\r": "\\r", "\t": "\\t" };
 
-/** Quotes a client's text as `rookery ctl` does, if it has a control or a text-direction character. */
+/** Quotes a client's text as `rookery ctl` does, if the text has a control character or a text-direction character. */
 export function formatUntrusted(text: string): string {
   const escaped = text.replace(/["\\]|[^\p{L}\p{M}\p{N}\p{P}\p{S}\p{Zs}]/gu, (character) => {
     const code = character.codePointAt(0) ?? 0;

@@ -15,7 +15,10 @@ interface Props {
   shown: Message[] | undefined;
 }
 
-/** Leads to the mentions of the user, oldest first. Going to the end of a chat reads it all, so each mention counts until it has been in view. */
+/**
+ * Jumps to the messages that mention the user, oldest first. Going to the end of a chat marks the whole chat as read, so each mention is
+ * counted until it has been in view.
+ */
 export function MentionButton({ chat, box, shown }: Props) {
   const [ids, setIds] = useState<string[]>([]);
   const drop = (id: string | undefined) => setIds((known) => known.filter((other) => other !== id));

@@ -68,14 +68,14 @@ function useServerSearch(query: string, conversation?: string): ServerSearch {
 }
 
 interface Results {
-  /** They are undefined during the first search. */
+  /** Undefined during the first search. */
   messages?: Message[];
   note?: string;
-  /** The messages are still those of an earlier query, or the first match may be yet to come. */
+  /** Set if the messages still belong to an earlier query, or if the first match may still arrive. */
   pending: boolean;
 }
 
-/** The matching messages of this device and of the server. */
+/** Returns the matching messages from this device and from the server. */
 function useSearch(query: string, chat?: string): Results {
   const [found, setFound] = useState<{ query: string; messages: Message[]; hits: Accepted[] }>();
   const { hits, note } = useServerSearch(query, chat);

@@ -54,7 +54,7 @@ async function lookUpNames(names: string[]): Promise<LookedUp[]> {
   });
 }
 
-/** Opens the chat with the user whom a typed name means. It rejects if there is none. */
+/** Opens the chat with the user that a typed name refers to. It rejects if there is no such user. */
 export async function writeTo(typed: string): Promise<void> {
   const [{ user, problem } = {}] = may("look-up") ? await lookUpNames([typed]) : [{ user: typed, problem: "" }];
   if (!user) throw new Error(problem);
@@ -65,7 +65,7 @@ interface FinderProps {
   query: string;
   change: Dispatch<StateUpdater<string>>;
   found: (user: string, ...more: string[]) => void;
-  /** Takes a list of names. Those that are not found return to the field. */
+  /** Accepts a list of names. Names that are not found are put back into the field. */
   several?: boolean;
   /** The known users that match. */
   children: ComponentChildren;
@@ -119,7 +119,7 @@ export function PeoplePicker({ chosen, change, except = [] }: { chosen: string[]
     setQuery("");
   };
   const matching = [...new Set([...knownUsers(), ...chosen])].filter((user) => matches(user, query));
-  // Enter takes the first row, so a whole username goes before the longer names that contain it.
+  // Enter selects the first row, so an exact username is listed before the longer names that contain it.
   const ids = candidateIds(query);
   const users = matching.sort((a, b) => Number(ids.includes(b)) - Number(ids.includes(a)));
   return (

@@ -9,7 +9,7 @@ import { vault } from "./state";
 
 const awaitsApproval = () => may("encrypt") && deviceStatus.peek()?.approved === false;
 
-/** Reports whether the chats of these other devices may be neither here, nor in a backup that this device can open. */
+/** Reports whether these other devices may have chats that are neither on this device nor in a backup that this device can open. */
 export function mayHaveOnlyCopy(others: LinkedDevice[], all: LinkedDevice[]): boolean {
   const serverHasAll = serverHistory.peek() && !may("encrypt");
   if (others.length === 0 || serverHasAll) return false;
@@ -21,7 +21,7 @@ export function mayHaveOnlyCopy(others: LinkedDevice[], all: LinkedDevice[]): bo
   return !hasHistory && !vault.peek()?.active && others.some(({ linkedAt }) => linkedAt < linkedHere);
 }
 
-/** Asks in place of the usual question, if `mayHaveOnlyCopy` holds. */
+/** Replaces the usual confirmation if `mayHaveOnlyCopy` is true. */
 export function confirmLoss(): Promise<boolean> {
   const text = [
     t("A device that is logged out erases its chats."),

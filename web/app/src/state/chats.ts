@@ -77,7 +77,7 @@ export function summaryOf(message: Message, count = 1): string {
   return describeMessage(message, { me: me(), nameOf: (user) => nameIn(message, user), channel: isChannel(message.chat) }, mentionName);
 }
 
-/** Why the user cannot send to a conversation, or nothing. */
+/** Returns why the user cannot send to a conversation, or undefined. */
 export function whyReadOnly(id: string): string | undefined {
   if (!isGroup(id)) return blocked.value.includes(id) ? t("You have blocked this user.") : undefined;
   const chat = chatOf(id);
@@ -87,7 +87,7 @@ export function whyReadOnly(id: string): string | undefined {
   return isChannel(id) ? t("Only admins post in this channel.") : t("Only admins can send messages to this group.");
 }
 
-/** Whether the user may vote, and delete its own messages for everyone. */
+/** Whether the user may vote, and delete their own messages for everyone. */
 export function mayVoteAndDelete(id: string): boolean {
   const chat = chatOf(id);
   return chat !== undefined && sdk.mayVoteAndDelete(chat);

@@ -24,7 +24,7 @@ export function isRequest(chat: string): boolean {
 
 export const acceptsAsContact = (user: string) => rules.acceptsAsContact(chatOf(user));
 
-/** The user's other devices learn of an acceptance from a read mark, for which the first message is enough. */
+/** A read mark tells the user's other devices that the request was accepted. Marking the first message is enough. */
 export async function accept(chat: string): Promise<void> {
   await timelineOf(chat).accept({ upTo: chatOf(chat)?.unread[0] });
   publishMarks();

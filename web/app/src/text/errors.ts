@@ -64,7 +64,7 @@ const summaries = new Map([
   ["unauthenticated", t("You are not logged in.")],
 ]);
 
-/** The labels of the fields that users fill in, by the names with which the server's refusals begin. */
+/** The labels of the form fields, keyed by the field names with which the server's error messages begin. */
 const fieldLabels = new Map([
   ["user", t("Username")],
   ["name", t("Name")],

@@ -15,7 +15,7 @@ export function mediaTypeOf(contentType: string): MediaType {
   return contentType.startsWith("audio/") ? "audio" : "document";
 }
 
-/** The name of an audio file. A voice message has none that its sender chose. */
+/** The name of an audio file. A voice message has no name chosen by its sender. */
 export function audioName({ name }: Media): string {
   return /^voice\.\w+$/.test(name) ? "" : name;
 }

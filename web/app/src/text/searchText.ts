@@ -1,7 +1,7 @@
 import { isFile, pollOf, pollSign, textOf, withoutMarks, type Body } from "../../../client/src/internal";
 import { searchWords } from "./search";
 
-/** The text as a bubble shows it. Most texts have no marks, and a search reads them all, so those are not parsed. */
+/** The text as a bubble shows it. A search reads every text, so texts without formatting marks, which are the majority, are not parsed. */
 function asShown(text: string): string {
   return /[*_~`]/.test(text) ? withoutMarks(text) : text;
 }

@@ -1,7 +1,7 @@
 import type { RefObject } from "preact";
 import { useLayoutEffect } from "preact/hooks";
 
-/** Makes a text area as high as its text, again whenever an input changes. */
+/** Fits a text area's height to its text, and repeats that whenever an input changes. */
 export function useFittingHeight(field: RefObject<HTMLTextAreaElement | null>, inputs: unknown[]): void {
   useLayoutEffect(() => {
     const area = field.current;

@@ -17,7 +17,7 @@ export function isShortcut({ ctrlKey, metaKey, altKey, key, code }: KeyboardEven
 
 export const hasKeyboard = () => matchMedia("(hover: hover), (pointer: none)").matches;
 
-/** Reports whether a key sends what is typed. A phone has no Shift+Enter, so there Enter begins a new line. */
+/** Reports whether a key sends the typed text. A phone has no Shift+Enter, so on a phone Enter begins a new line. */
 export function isSendKey({ key, shiftKey, ctrlKey, metaKey }: KeyboardEvent): boolean {
   return key === "Enter" && !shiftKey && (hasKeyboard() || ctrlKey || metaKey);
 }

@@ -168,7 +168,8 @@ class People {
       if (hasCode(error, "permission_denied")) {
         this.#refused.set(user, Date.now());
         if (known?.fetchedAt !== 0) return known ?? { user };
-        // A server that forbids look-ups refuses a deleted account like any stranger, so an outdated copy must go.
+        // A server that forbids look-ups refuses a deleted account like any stranger, so an outdated copy must be
+        // discarded.
         person = { user, owner: known.owner };
         await this.#keep(person);
         return person;

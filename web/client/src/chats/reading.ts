@@ -8,7 +8,10 @@ import { coalesce } from "./tasks.js";
 
 const retryMs = 3000;
 
-/** Marks a chat's messages as read up to an order, by default all that have arrived. A stranger must not learn of that. */
+/**
+ * Marks a chat's messages as read up to an order, by default all that have arrived. A stranger must not learn that
+ * their messages were read.
+ */
 export async function markRead(model: Model, id: string, upTo = Infinity): Promise<void> {
   const unchecked = model.chats.get(id);
   if (unchecked?.newDevice && model.online) await checkOwner(model, unchecked).catch(() => undefined);

@@ -143,7 +143,7 @@ function riffChunk(name: string, parts: Bytes[]): Bytes[] {
   return [bytesOf(name), bigEndian(size).reverse(), ...parts];
 }
 
-/** A frame of an animation has chunks of its own, after its position and timing. */
+/** An animation frame contains nested chunks, after its position and timing. */
 function stripFrame(frame: Bytes): Bytes[] {
   const firstChunk = 24;
   const parts = [frame.subarray(8, firstChunk)];

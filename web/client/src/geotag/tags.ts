@@ -9,7 +9,7 @@ const nameChars = "[\\w .:/-]*";
 
 // A pattern checks the end of a name once, with a lookahead. Otherwise a name that repeats the word would take quadratic time.
 
-/** Finds such a word in the name of a tag. In a value, such as a title, it counts only before a coordinate. */
+/** Finds a location word in the name of a tag. In a value, such as a title, the word counts only before a coordinate. */
 const placeTags = [
   `\0(?=${nameChars}=)${nameChars}${placeWord}`, // a Vorbis comment, after its length
   `\x45\xa3.${nameChars}${placeWord}`, // Matroska's TagName
@@ -19,7 +19,7 @@ const placeTags = [
   `\\b(?=\\w*${placeWord})\\w+[\0 :=]+[-+NS]?\\d{1,3}\\.\\d{3}`,
 ].map((pattern) => new RegExp(pattern, "is"));
 
-/** CAF writes names as it writes values. This takes a string that is only such a name. */
+/** CAF encodes tag names and values alike. This matches a string that consists only of a location tag's name. */
 const barePlaceTag = new RegExp(`[\0-\x1f][^A-Z]?(?=[\\w.:/-]*[\0-\x1f])(?:[\\w.:/]*[_.:/])?(?:GPS|GEO){0,2}${placeWord}(?:INATES|[_.:/-][\\w.:/-]+)?[\0-\x1f]`, "i");
 
 /** The CodecID of a Matroska track of subtitles or metadata, where dashboard cameras write their route. */

@@ -22,7 +22,10 @@ const maxFiles = 30;
 const maxFileBytes = 1 << 30;
 const maxCaptionBytes = 8 << 10;
 
-/** Says why the server would refuse a file, if it would. Photos and videos are reduced first, and GIFs and audio may go as documents. */
+/**
+ * Returns the reason why the server would refuse a file, if any. Photos and videos are reduced first, and GIFs and audio may be sent as
+ * documents.
+ */
 async function whyTooLarge({ attachment: { type, file }, obstacle }: Inspected): Promise<string | undefined> {
   const isReduced = type === "video" || (type === "image" && file.type !== "image/gif");
   if (isReduced) return undefined;
@@ -30,7 +33,7 @@ async function whyTooLarge({ attachment: { type, file }, obstacle }: Inspected):
   return file.size > limit ? (obstacle ?? t("The file is too large. The limit is {size}.", { size: formatSize(limit) })) : undefined;
 }
 
-/** Reports whether the server would take a file, and tells the user if not. */
+/** Reports whether the server would accept a file, and tells the user if not. */
 async function checkSize(item: Inspected): Promise<boolean> {
   const reason = await whyTooLarge(item);
   if (reason) toast(`${isolate(item.original.name)}: ${reason}`, true);

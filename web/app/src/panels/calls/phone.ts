@@ -49,7 +49,7 @@ effect(() => {
   return () => tellWorker({ dismiss: call.peer, type: "call" });
 });
 
-// The server stops a blocked user's signals, but a call that has begun no longer needs them.
+// The server drops a blocked user's signals, but a call in progress no longer needs signals.
 effect(() => {
   const call = phone.call.value;
   if (call && blocked.value.includes(call.peer)) untracked(() => call.hangUp());

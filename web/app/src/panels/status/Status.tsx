@@ -17,7 +17,7 @@ const VIEWED = `${accountPrefix}viewed`;
 
 const isReadable = ({ protection }: StatusPost) => protection !== "unreadable";
 
-/** A post's key goes to those who are contacts when it is posted. An approved device that lacks the key was not among the readers. */
+/** A post's key is sent to the users who are contacts at the time of posting. If an approved device lacks the key, it was not in the audience. */
 function isListed(post: StatusPost): boolean {
   return isReadable(post) || post.user === me() || deviceStatus.value?.approved === false;
 }

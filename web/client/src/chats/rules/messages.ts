@@ -138,14 +138,14 @@ async function store(records: Records, chat: Chat, arrival: Arrival, body: Body,
   return message;
 }
 
-/** A timer that had to be repaired comes after the messages that it applies to. */
+/** A timer whose message had to be repaired arrives after the messages that it applies to. */
 async function applyToLater(records: Records, chat: Chat, { source }: Arrival, position: string): Promise<void> {
   if (source === "live") await applyTimers(records, chat, await records.since(chat.id, position));
 }
 
-/** The lifetime of plaintext is the server's copy of the chat's timer, and so adds nothing to that timer. */
+/** The lifetime of a plaintext message is only the server's copy of the chat's timer, so it is not stored. */
 function ownLifetime({ lifetime, protection, content }: Arrival): Pick<Message, "lifetime"> {
-  if (lifetime && content.type === "timer") return { lifetime }; // another device has adopted it
+  if (lifetime && content.type === "timer") return { lifetime }; // another device adopted this timer
   return lifetime?.seconds && protection === "encrypted" ? { lifetime: { seconds: lifetime.seconds } } : {};
 }
 
@@ -226,7 +226,7 @@ function isSuspectTimer({ content, protection }: Arrival): boolean {
   return content.type === "timer" && isSuspect(protection);
 }
 
-/** Other devices may have obeyed this as a timer, so this one must not give the vault the timer that it knows. */
+/** Other devices may have applied this message as a timer, so this device must not write its own timer to the vault. */
 function mayBeMissedTimer(arrival: Arrival): boolean {
   return arrival.protection === "unreadable" || isSuspectTimer(arrival);
 }

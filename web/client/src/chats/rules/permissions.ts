@@ -11,7 +11,9 @@ export function maySend({ left, group }: Listing): boolean {
   return !left && !reserved;
 }
 
-/** Where only admins may send, a member may still vote, and delete its own messages. A channel's subscriber may not. */
+/**
+ * Where only admins may send, a member may still vote and delete their own messages. A channel's subscriber may not.
+ */
 export function mayVoteAndDelete(chat: Listing): boolean {
   return maySend(chat) || (!chat.left && !isChannel(chat));
 }
@@ -30,7 +32,7 @@ export function checkNotEnded(chat: Chat, author: Author): void {
   if (why) throw new RookeryError("failed_precondition", why.message, { reason: isClosed(chat) ? "group_closed" : "" });
 }
 
-/** Reports whether the others would obey an edit. */
+/** Reports whether the other clients would apply an edit. */
 export function mayChange(chat: Chat, author: Author): boolean {
   return maySend(chat) && !lacksKeys(chat, author);
 }

@@ -34,7 +34,7 @@ export interface Message {
   replyTo?: string;
   mentions?: string[];
   expiresAt?: number;
-  /** The seconds that an encrypted message states for itself. On an adopted timer, it is the one that was adopted. */
+  /** An encrypted message's own lifetime in seconds. For an adopted timer, it is the lifetime that was adopted. */
   lifetime?: Lifetime;
   /** It is only the server's copy, and gives way to one that comes another way. */
   fetched?: boolean;
@@ -158,13 +158,13 @@ export interface SentChange {
 
 /** Disappearing messages; see timers.ts. */
 export interface Timers {
-  /** The changes of the timer, oldest first. An adopted one has `setAt` if it is known when a member set it. */
+  /** The timer changes, oldest first. An adopted timer has `setAt` if the time at which a member set it is known. */
   timers: { seconds: number; position: string; setAt?: string }[];
   /** The clock from which on the server has yet to name the timer. */
   timerOwed?: string;
   /** The server has named it once, or the device has seen the chat from its start. */
   timerKnown?: boolean;
-  /** This device may have missed a change since the last timer. Any other stored value means nothing. */
+  /** This device may have missed a change since the last timer. Any other stored value is ignored. */
   timerState?: "unsure";
   /** The position at which the name's next owner came. Later timers wait until the user accepts that person. */
   ownerSince?: string;

@@ -1,6 +1,6 @@
-// Disappearing messages. Each message repeats the chat's timer as its lifetime, for devices that have missed the timer.
-// For a timer from before the user joined, or before this device first saw the chat, the server is also asked once.
-// Neither reaches back, so that nobody can end older messages.
+// Disappearing messages. Each message carries the chat's timer as its lifetime, for devices that missed the timer. The
+// device also asks the server once, for a timer from before the user joined or before the device first saw the chat.
+// Neither source applies retroactively, so that nobody can make older messages disappear.
 import { isGroup } from "../../ids.js";
 import type { GroupTimer, Lifetime } from "../../types.js";
 import { isNotice } from "./kinds.js";
@@ -65,7 +65,10 @@ export function timerAt(chat: (Timers & Marks) | undefined, position = ownPositi
   return lifetimeAt(chat, position)?.seconds ?? 0;
 }
 
-/** What a message at this position says of the timer. An adopted timer's own clock would make it look newer than it is. */
+/**
+ * Returns the lifetime for a message at this position. An adopted timer uses `setAt`, because its own clock would make
+ * it look newer than it is.
+ */
 export function lifetimeAt(chat: (Timers & Marks) | undefined, position = ownPosition(chat)): Lifetime | undefined {
   const timer = chat?.timers.findLast((other) => other.position < position);
   if (!timer) return undefined;
@@ -73,18 +76,18 @@ export function lifetimeAt(chat: (Timers & Marks) | undefined, position = ownPos
   return { seconds: timer.seconds, ...(clock && { clock }) };
 }
 
-/** Whether the lifetime of a message at this position names a later change of the timer than the chat has. */
+/** Whether the lifetime of a message at this position carries a newer timer change than the chat has. */
 export function hasMissedTimer(chat: Chat, position: string, { seconds, clock }: Lifetime): boolean {
   if (!clock) return false;
-  // A wrong clock has dated the change after the message, so the change may be older than the known ones.
+  // A wrong clock dated the change after the message, so the change may be older than the known changes.
   if (clock >= clockOf(position) && chat.timers.length > 0) return false;
   const known = lifetimeAt(chat, position);
   return seconds !== (known?.seconds ?? 0) && clock > (known?.clock ?? "");
 }
 
 /**
- * When a message disappears: by a timer or by its own lifetime, whichever is shorter. Notices stay, and an unsent
- * message has no time of the server yet.
+ * Returns when a message disappears, according to the timer or its own lifetime, whichever is shorter. Notices never
+ * disappear, and an unsent message has no server time yet.
  */
 export function expiryOf({ state, body, time, lifetime }: Message, timer: number): number | undefined {
   const limits = [timer, lifetime?.seconds ?? 0].filter((seconds) => seconds > 0);
@@ -140,7 +143,7 @@ export async function adoptTimers(
   timers: GroupTimer[],
   arrived: Message[],
 ): Promise<void> {
-  // Without a clock, the user's messages do not pass the server's word on as a member's.
+  // The clock is omitted, so that the user's messages do not present the server's timer as if a member had set it.
   for (const { seconds, clock } of timers) await adoptTimer(records, chat, { seconds }, clock);
   await applyTimers(records, chat, arrived);
 }

@@ -42,14 +42,17 @@ export class Queue {
     await this.#enqueue(unsent, target, lifetime);
   }
 
-  /** A timer in the outbox counts, and has no clock yet. One that has left the outbox is in the stored chat. */
+  /**
+   * A timer in the outbox already applies, but has no clock yet. A timer that has left the outbox is in the stored
+   * chat.
+   */
   async #nextLifetime(chat: string): Promise<Lifetime | undefined> {
     const queued = this.#model.client.outbox.filter(({ conversation }) => conversation === chat);
     const timer = queued.map(({ content }) => content).findLast((content) => content.type === "timer");
     return timer ? { seconds: timer.seconds } : lifetimeAt(await this.#model.storedChat(chat));
   }
 
-  /** It awaits nothing before the client has the message, so that a restored timer stays ahead of it. */
+  /** Awaits nothing until the client has the message, so that a restored timer stays ahead of the message. */
   async #enqueue(unsent: Unsent, target?: Message, lifetime?: Lifetime): Promise<void> {
     const { conversation, id, content, replyTo, mentions, after, safetyNumber } = unsent;
     const model = this.#model;

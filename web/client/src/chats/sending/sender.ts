@@ -41,7 +41,7 @@ export class Sender {
     return this.#unstored > 0;
   }
 
-  /** The ids of a chat's held messages, once all that the user has sent is stored. */
+  /** Returns the ids of a chat's held messages, once everything that the user has sent is stored. */
   async heldIds(chat: string): Promise<string[]> {
     await this.#lastSend.catch(() => undefined);
     return (await this.held.messages(chat)).map(({ id }) => id);
