@@ -11,7 +11,7 @@ import (
 	"github.com/rookery-im/rookery/internal/plaintext"
 )
 
-// parseFiles returns the files of a command, whose flags may follow them.
+// parseFiles returns a command's file arguments. Flags may follow the files.
 func parseFiles(p Program, fs *flag.FlagSet, usage string, args []string) (paths []string, err error) {
 	for ; len(args) > 0; args = fs.Args()[min(1, fs.NArg()):] {
 		err := parseFlags(fs, args)
@@ -27,7 +27,7 @@ func parseFiles(p Program, fs *flag.FlagSet, usage string, args []string) (paths
 	return paths, nil
 }
 
-// compare sets two results side by side. With a requirement, both must also be sound, and of the same load.
+// compare shows two results side by side. If there is a requirement, both results must also be valid and have the same load.
 func compare(p Program, args []string) error {
 	var required []report.Requirement
 	fs := flag.NewFlagSet("rookery bench compare", flag.ContinueOnError)

@@ -12,7 +12,7 @@ import (
 	"github.com/rookery-im/rookery/bench/scenario"
 )
 
-// The bounds of a payload, whose first 16 bytes identify its message.
+// The size limits of a payload, whose first 16 bytes identify its message.
 const payloadLeast, payloadMost = 16, 64 << 10
 
 // payloads is --payload: a range of sizes in bytes.
@@ -46,7 +46,8 @@ func (p *payloads) check() error {
 	return nil
 }
 
-// sharedLoadFlags are those of all scenarios that shape the load. A scenario's own flags do so too, unless they name a directory.
+// sharedLoadFlags are the flags that all scenarios share and that affect the load. A scenario's own flags also affect the load,
+// unless they specify a directory.
 var sharedLoadFlags = []string{"payload", "ack-delay", "ack-each", "at-once"}
 
 // describeLoad returns report.Result.Load.
@@ -60,7 +61,8 @@ func (o *options) describeLoad(fs *flag.FlagSet) map[string]string {
 	return load
 }
 
-// recordedFlags returns the flags of a command by their names. It needs no flag set, because a flag or scenario may no longer exist.
+// recordedFlags returns the flags of a recorded command line, by name. It uses no flag set, because a flag or scenario may no longer
+// exist.
 func recordedFlags(command []string) map[string]string {
 	flags := map[string]string{}
 	for i := 0; i < len(command); i++ {
@@ -80,11 +82,11 @@ func recordedFlags(command []string) map[string]string {
 	return flags
 }
 
-// loadOfCommand returns the load of a result that records none, as those up to release 0.9 do.
+// loadOfCommand derives the load from a result's command line. Results up to release 0.9 do not record their load.
 func loadOfCommand(r *report.Result) map[string]string {
 	s, exists := scenario.Find(r.Scenario)
 	if !exists {
-		s = &scenario.Storm{} // for the flags that all share
+		s = &scenario.Storm{} // any scenario will do for the shared flags
 	}
 	var o options
 	fs, given := o.flags(s), recordedFlags(r.Command)
@@ -93,7 +95,7 @@ func loadOfCommand(r *report.Result) map[string]string {
 		isLoad := slices.Contains(o.scenarioFlags, name) || slices.Contains(sharedLoadFlags, name)
 		switch {
 		case exists && isLoad:
-			_ = fs.Set(name, value) // the run has accepted it
+			_ = fs.Set(name, value) // the original run accepted this value
 		case !exists && (isLoad || fs.Lookup(name) == nil):
 			load["--"+name] = value
 		}
@@ -101,6 +103,6 @@ func loadOfCommand(r *report.Result) map[string]string {
 	if !exists {
 		return load
 	}
-	_ = s.Validate() // it completes the defaults
+	_ = s.Validate() // Validate fills in the defaults
 	return o.describeLoad(fs)
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/rookery-im/rookery/bench/report"
 )
 
-// merge makes one result of the parts of a run.
+// merge combines the parts of a run into one result.
 func merge(p Program, args []string) error {
 	var o options
 	fs := flag.NewFlagSet("rookery bench merge", flag.ContinueOnError)
@@ -49,7 +49,7 @@ func merge(p Program, args []string) error {
 	return cmp.Or(errors.Join(o.save(r), o.show(p.Out, r)), judge(r))
 }
 
-// checkParts keeps the merged result from replacing a part.
+// checkParts prevents the merged result from overwriting the file of a part.
 func (o *options) checkParts(paths []string) error {
 	if len(paths) == 0 {
 		return errors.New("bench merge: pass the --json file of each part")

@@ -56,7 +56,7 @@ type options struct {
 	runs        int
 	workers     int
 	payload     payloads
-	part        *report.Part // or nil
+	part        *report.Part // nil unless the run has several parts
 	startAt     time.Time
 	sources     []netip.Addr
 	ackDelay    time.Duration
@@ -74,7 +74,7 @@ type options struct {
 	adminGiven  bool
 	parsed      *flag.FlagSet
 
-	scenarioFlags []string          // the names of those that not all scenarios share
+	scenarioFlags []string          // the names of the flags that are specific to the scenario
 	load          map[string]string // see report.Result
 
 	// What the runs leave for --delete-users.
@@ -233,11 +233,11 @@ func parse(p Program, s scenario.Scenario, args []string) (*options, error) {
 
 var trailingURL = regexp.MustCompile(`(?s)\w+://.*`)
 
-// addressFlag begins the list of --addr or --admin.
+// addressFlag matches the start of an --addr or --admin argument.
 var addressFlag = regexp.MustCompile(`^--?(addr|admin)(=|$)`)
 
-// hideSecrets returns arguments as a report may show them. A list of addresses has a secret only in a
-// user's password or a query, and otherwise stays as it is, so that the command can be run again.
+// hideSecrets returns the arguments with secrets redacted, for a report. A list of addresses can contain a secret only in a
+// password or a query. Any other list is left unchanged, so that the command can be run again.
 func hideSecrets(args ...string) (shown []string) {
 	for i, arg := range args {
 		isAddresses := addressFlag.MatchString(arg) || i > 0 && addressFlag.MatchString(args[i-1]) && !strings.Contains(args[i-1], "=")

@@ -17,7 +17,7 @@ func (o *options) show(out io.Writer, r *report.Result) error {
 	return report.Screen(out, r)
 }
 
-// saveFailure writes a result without figures, so that an earlier run's files do not pass for those of this one.
+// saveFailure writes a result without measurements, so that an earlier run's files are not mistaken for this run's.
 func (o *options) saveFailure(p Program, name string, why error) error {
 	r := report.New(name)
 	r.Incomplete, r.Valid, r.Command, r.Version = why.Error(), false, p.Command, p.Version

@@ -22,11 +22,11 @@ const (
 	// jobIndexVariable numbers the pods of a Kubernetes indexed Job, from 0.
 	jobIndexVariable = "JOB_COMPLETION_INDEX"
 	startWithin      = 24 * time.Hour
-	// clockSkewMax allows for a node's Date header, which has whole seconds.
+	// clockSkewMax allows for the one-second resolution of a node's Date header.
 	clockSkewMax = 1500 * time.Millisecond
 )
 
-// partFlags adds the flags with which several generators make one run.
+// partFlags adds the flags that distribute one run over several generators.
 func (o *options) partFlags(fs *flag.FlagSet) {
 	fs.Func("part", "this load generator's `share` of a distributed run, such as 2/4; size and rate flags are totals for all parts. auto/4 uses the pod index of a Kubernetes indexed Job", o.setPart)
 	fs.Func("start-at", "with --part: the `time` at which all parts begin their load, such as 2030-01-31T12:00:00Z", func(text string) (err error) {
@@ -74,7 +74,7 @@ func (o *options) setSources(list string) error {
 		if err != nil {
 			return fmt.Errorf("%s is not an address of this machine: %w", ip, err)
 		}
-		_ = socket.Close() // it was only bound
+		_ = socket.Close() // the socket was only bound
 		o.sources = append(o.sources, ip)
 	}
 	return nil
@@ -97,8 +97,8 @@ func (o *options) divide(s scenario.Scenario) error {
 		return errors.New("part: cannot be combined with --runs")
 	}
 	o.part.StartAt = o.startAt.UTC()
-	o.probe = 0                          // it would measure the other parts
-	o.seed += uint64(o.part.Index) << 32 // or all parts would send at the same moments
+	o.probe = 0                          // the probe would measure the other parts
+	o.seed += uint64(o.part.Index) << 32 // otherwise all parts would send at the same moments
 	s.(scenario.Divisible).Divide(*o.part)
 	if err := s.Validate(); err != nil {
 		return fmt.Errorf("the share of %s is too small: %w", o.part, err)
@@ -106,7 +106,8 @@ func (o *options) divide(s scenario.Scenario) error {
 	return nil
 }
 
-// checkNetwork refuses sources that cannot reach the nodes, and a part whose clock would start it at another time than the others.
+// checkNetwork refuses source addresses that cannot reach the nodes. It also refuses a part whose clock is so skewed that it would
+// not start together with the other parts.
 func (o *options) checkNetwork(ctx context.Context, n *target.Node) error {
 	for _, to := range n.Addresses() {
 		for _, from := range o.sources {

@@ -9,8 +9,8 @@ import (
 	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
-// openReplacing opens the client. If the user is at the limit of devices, it asks
-// before it makes room. A failed Open has closed its store, so each attempt opens one.
+// openReplacing opens the client. If the user has reached the device limit, it asks before it replaces a device. A failed Open
+// closes its store, so each attempt opens the store again.
 func (d *loginFlow) openReplacing(ctx context.Context, a account, cfg client.Config) (*client.Client, error) {
 	var err error
 	if cfg.Store, err = client.OpenFileStore(a.store()); err != nil {

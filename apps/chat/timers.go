@@ -60,11 +60,11 @@ func lifetimeOf(t client.Timer) talk.Lifetime {
 	return talk.Lifetime{Seconds: t.Seconds, SetAt: uint64(t.Time)}
 }
 
-// lateTimers finds the timer that a conversation had when the user joined, or when the device first
-// saw it. It adopts none after that, so the server cannot end older messages. The receiving goroutine owns it.
+// lateTimers finds the timer that a conversation had when the user joined, or when the device first saw the conversation. It
+// adopts no timer after that, so the server cannot make older messages disappear. The receiving goroutine owns it.
 type lateTimers struct {
 	d       *controller
-	owed    map[string]uint64 // as Model.TimersOwed
+	owed    map[string]uint64 // same format as Model.TimersOwed
 	retryAt time.Time
 }
 

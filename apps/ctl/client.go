@@ -116,7 +116,7 @@ func (c *call) send(ctx context.Context, method, path string, in, answer any) er
 	return nil
 }
 
-// download is send without the decoding: it returns the body of the response.
+// download is like send, but returns the body of the response without decoding it.
 func (c *call) download(ctx context.Context, method, path string, in any) ([]byte, error) {
 	var data bytes.Buffer
 	if in != nil {

@@ -16,10 +16,10 @@ import (
 	"github.com/rookery-im/rookery/internal/plaintext"
 )
 
-// userCloses is how many recent closes `user show` prints.
+// userCloses is how many recently closed connections `user show` prints.
 const userCloses = 10
 
-// addConnectionFlags adds the flags that only `connections` has. Each becomes the query parameter of its name.
+// addConnectionFlags adds the flags that only `connections` has. Each flag becomes the query parameter of the same name.
 func (c *call) addConnectionFlags(f *flag.FlagSet) {
 	c.connectionQuery = url.Values{}
 	set := func(name string) func(string) error {
@@ -53,7 +53,7 @@ func (c *call) connections(ctx context.Context) error {
 	return nil
 }
 
-// closesOf returns a user's latest closes.
+// closesOf returns a user's most recently closed connections.
 func (c *call) closesOf(ctx context.Context, user string) (found observe.Connections, _ error) {
 	query := observe.ConnectionQuery{User: user, Closed: true, Limit: userCloses}
 	err := c.ask(ctx, http.MethodGet, "/v1/connections?"+query.Encode(), &found)

@@ -36,7 +36,7 @@ func (t withLocalToken) RoundTrip(r *http.Request) (*http.Response, error) {
 	return t.send(r, newer)
 }
 
-// read looks in the directory that `rookery serve` would use without flags, and then in that of the package.
+// read looks in the directory that `rookery serve` would use without flags, and then in the installed package's data directory.
 func (t withLocalToken) read() string {
 	data, err := plaintext.Path(cmp.Or(plaintext.Unquote(os.Getenv("ROOKERY_DATA")), settings.DefaultData))
 	if err != nil {

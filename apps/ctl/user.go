@@ -139,7 +139,7 @@ func (c *call) showUser(ctx context.Context, path string) error {
 	if err := c.send(ctx, http.MethodGet, path, nil, &u); err != nil {
 		return err
 	}
-	closes, closesErr := c.closesOf(ctx, u.User.User) // the account is worth showing without them
+	closes, closesErr := c.closesOf(ctx, u.User.User) // the account is shown even if this call fails
 	if c.json {
 		all := shownUser{UserDetails: u, RecentCloses: &closes}
 		if closesErr != nil {

@@ -1,13 +1,13 @@
-// Package plan is `rookery plan`: it sizes a deployment, by the textbook formulas and by measured
-// costs. The textbook keeps one copy of every payload for the whole retention, and connects every
-// user. The measured estimate gives the servers that each resource alone would take, and the
-// largest counts.
+// Package plan is `rookery plan`: it sizes a deployment, both with a back-of-the-envelope estimate and from
+// measured costs. The back-of-the-envelope estimate keeps one copy of every payload for the whole retention
+// period, and assumes that every user is connected. The measured estimate computes the number of servers
+// that each resource requires, and takes the largest number.
 //
 // The mixed phase of `rookery bench peak` gives the CPU and the disk writes of a delivery, together
-// with its share of the visits and pushes. The bench also splits that CPU, but the parts are less
-// exact than their sum. `bench browsers` gives the CPU of a heartbeat and the memory of a session, `bench idle` that of its
-// socket, and `bench waiting` that of a waiting message. The costs of a one-node run are scaled
-// to three replicas.
+// with its share of the reconnects and pushes. The bench also splits that CPU, but the parts are less
+// exact than their sum. `bench browsers` gives the CPU of a heartbeat and the memory of a session.
+// `bench idle` gives the memory of a socket, and `bench waiting` the memory of a queued message.
+// The costs of a one-node run are scaled to three replicas.
 //
 // The estimate is high for a busy cluster, in which more deliveries share a sync than in the
 // benchmark, and for the history of groups, which store each message once.
@@ -26,7 +26,7 @@ const (
 	headroom  = 0.7
 	replicas  = 3
 	histories = 2 // that a direct message is in
-	// garbage is the factor on live memory: a node collects at the latest when its heap has doubled.
+	// garbage is the ratio of total to live heap: a node runs the garbage collector at the latest when its heap has doubled.
 	garbage = 2
 	// visitsPerDelivery is the ratio of `rookery bench peak`. In a visit, a phone connects, fetches and leaves.
 	visitsPerDelivery = 1.0 / 3
@@ -110,7 +110,8 @@ func (c costs) memory(l load) float64 {
 		return shared + each*float64(max(replicas, servers(shared, room)))
 	}
 
-	// The row caches hold all users, or else each node's is full. They need no room for garbage, because the collector does not scan them.
+	// Either the row caches contain all users, or each node's cache is full. The caches need no headroom for garbage, because the garbage
+	// collector does not scan them.
 	return min(withNodes(ofLoad+l.users*replicas*c.cachedBytes, c.nodeBytes), withNodes(ofLoad, c.nodeBytes+rowCacheBytes))
 }
 

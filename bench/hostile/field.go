@@ -154,7 +154,7 @@ func (f *Field) raw(ctx context.Context, i int, s *Score, use func(c net.Conn) e
 		return err
 	}
 	stop := context.AfterFunc(ctx, func() {
-		// Reset, or the node would still be reading during the next attack.
+		// Reset the connection. Otherwise the node would still be reading during the next attack.
 		_ = errors.Join(socket(c).SetLinger(0), socket(c).Close())
 	})
 	defer stop()

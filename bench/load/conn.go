@@ -23,8 +23,8 @@ var clientName = "rookery-bench/" + version.Number()
 
 // Bounds of connections.
 const (
-	// PerSource bounds the connections from one source address, well below a node's limit on
-	// unauthenticated connections from one address.
+	// PerSource limits the connections from one source address. It is well below a node's limit on unauthenticated connections
+	// from one address.
 	PerSource = 200
 	// framesPerMessage stays below what a node reads in one WebSocket message.
 	framesPerMessage = 256
@@ -134,13 +134,13 @@ func (e *Engine) attach(i int) (poll.ID, error) {
 	return e.loop.Attach(fd)
 }
 
-// source returns the address that a connection comes from, or the zero Addr to leave that to the kernel.
+// source returns the source address of a connection, or the zero Addr to let the kernel choose.
 func (e *Engine) source(i int) (netip.Addr, error) {
 	switch s := &e.setup; {
 	case s.isSimulated(&e.conns[i]):
 		ip, err := simsock.Reserve()
 		return netip.AddrFrom4(ip), err
-	case len(s.Sources) > 0: // the targets alternate with each device, so that each source connects to all of them
+	case len(s.Sources) > 0: // consecutive devices use different targets, so each source connects to every target
 		return s.Sources[i/len(s.Targets)%len(s.Sources)], nil
 	case s.Targets[e.conns[i].target].ManySources():
 		k := i / PerSource

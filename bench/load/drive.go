@@ -26,7 +26,7 @@ type flow struct {
 	made     int    // by this drive
 	stalled  bool   // after an error that can be retried: nothing is sent until retryAt
 	retryAt  int64
-	tries    uint8 // such errors in a row
+	tries    uint8 // consecutive retryable errors
 }
 
 // receiver returns the ledger's index of a device that the flow is addressed to, or -1.
@@ -124,7 +124,7 @@ func (e *Engine) pick(turn int) int {
 	return parts[0].From + e.picks.IntN(parts[0].To-parts[0].From)
 }
 
-// act makes one scheduled send of a flow.
+// act performs one scheduled send of a flow.
 func (e *Engine) act(f int, intended, now int64) {
 	fl := &e.flows[f]
 	if e.drive.Limit > 0 && fl.made >= e.drive.Limit {

@@ -91,7 +91,7 @@ type Engine struct {
 	drive    *Drive
 	driven   int64 // when the drive began
 	schedule *pace.Schedule
-	picks    *rand.Rand // of flows only, so that a seed gives the same ones however the server answers
+	picks    *rand.Rand // picks only flows, so a seed yields the same flows however the server responds
 	choices  []int      // the flows of Drive.ToOffline
 	stalled  []int32    // flows that wait to resume after an error
 	resumeAt int64      // when upkeep next looks at them

@@ -19,10 +19,11 @@ type Setup struct {
 	FirstFlow uint32     `json:"firstFlow"`
 	Users     []User     `json:"users"`
 	Flows     []Flow     `json:"flows"`
-	// Payload is the bytes of each message, at least 16. With a higher PayloadMax, the sizes spread evenly up to that.
+	// Payload is the size of each message in bytes, at least 16. If PayloadMax is higher, sizes are uniformly distributed up to
+	// PayloadMax.
 	Payload    int `json:"payload"`
 	PayloadMax int `json:"payloadMax,omitempty"`
-	// Sources are the local addresses of the connections. Without any, those to loopback come from Subnet.
+	// Sources are the local addresses of the connections. If it is empty, connections to loopback use addresses from Subnet.
 	Sources []netip.Addr `json:"sources,omitempty"`
 	// Subnet is the second byte of the source addresses, 127.Subnet.x.y. No two
 	// engines share one.

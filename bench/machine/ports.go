@@ -4,7 +4,7 @@ import "io/fs"
 
 // Ports describes the local ports of outgoing connections.
 type Ports struct {
-	Count       int // from one address to one server's address; 0 if it is unknown
+	Count       int // ports available from one source address to one server address; 0 if unknown
 	reuse       int // tcp_tw_reuse
 	timeWaitMax int
 }
@@ -20,7 +20,7 @@ func ReadPorts(root fs.FS) (p Ports) {
 	return p
 }
 
-// Lingering returns how many ports stay in use after so many connections were closed.
+// Lingering returns how many ports remain in use after the given number of connections were closed.
 func (p Ports) Lingering(closed int, loopback bool) int {
 	const always, onLoopback = 1, 2
 	if p.reuse == always || p.reuse == onLoopback && loopback {

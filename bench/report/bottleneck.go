@@ -6,29 +6,30 @@ import (
 	"slices"
 )
 
-// NodeUsage is what one node has used in a phase. Shares are of the phase's time, from 0 to 1.
+// NodeUsage is one node's resource usage in a phase. Shares are fractions of the phase's duration, from 0 to 1.
 type NodeUsage struct {
 	Node      string  `json:"node"`
 	Cores     float64 `json:"cores"`
 	CoreLimit float64 `json:"coreLimit"` // 0 if the node does not report it
-	// CoreWait is the mean number of its threads that were waiting for a core.
+	// CoreWait is the mean number of the node's threads that were waiting for a core.
 	CoreWait float64 `json:"coreWait"`
-	// LoopBusy is the share of the busiest event loop. It includes LoopSyncing, in which a loop synced the log itself.
+	// LoopBusy is the share of time in which the busiest event loop was busy. It includes LoopSyncing, the share in which a loop
+	// synced the log itself.
 	LoopBusy    float64 `json:"loopBusy"`
 	LoopSyncing float64 `json:"loopSyncing"`
-	// LogSyncing is the share in which a sync of the log was running, and SyncMs the mean time of one.
+	// LogSyncing is the share of time in which the log was being synced. SyncMs is the mean duration of a sync.
 	LogSyncing float64 `json:"logSyncing"`
 	SyncMs     float64 `json:"syncMs"`
-	// RoundTripsMs are those to the other nodes, by their names.
+	// RoundTripsMs are the round-trip times to the other nodes, by node name.
 	RoundTripsMs map[string]float64 `json:"roundTripsMs,omitempty"`
 }
 
-// GeneratorUsage is the same for one load generator.
+// GeneratorUsage is one load generator's resource usage in a phase.
 type GeneratorUsage struct {
 	Name        string  `json:"name"`
 	Cores       float64 `json:"cores"`
 	CoreLimit   float64 `json:"coreLimit"`
-	CoreWait    float64 `json:"coreWait"` // of its main process, without further workers
+	CoreWait    float64 `json:"coreWait"` // main process only, excluding other workers
 	LoopBusy    float64 `json:"loopBusy"`
 	RoundTripMs float64 `json:"roundTripMs,omitempty"` // to the first address, before the run
 }
@@ -44,22 +45,23 @@ const (
 
 // Bottleneck is the resource that was closest to its limit. If that is unknown, only Sentence is set.
 type Bottleneck struct {
-	Node      string  `json:"node,omitempty"` // or the generator
+	Node      string  `json:"node,omitempty"` // the name of a node or generator
 	Resource  string  `json:"resource,omitempty"`
-	Share     float64 `json:"share,omitempty"` // of the limit
+	Share     float64 `json:"share,omitempty"` // usage as a fraction of the limit
 	NearLimit bool    `json:"nearLimit"`
 	Phase     string  `json:"phase,omitempty"`
 	Sentence  string  `json:"sentence"`
 }
 
 const (
-	// nearLimit is the share from which a resource is a bottleneck.
+	// nearLimit is the share of its limit at which a resource counts as a bottleneck.
 	nearLimit = 0.8
-	// starvedLoop is the wait for a core from which a busy loop lacks CPU, and has not too much work.
+	// starvedLoop is a threshold for the wait for a core. Above it, a busy loop counts as starved of CPU rather than overloaded.
 	starvedLoop = 1.0 / 3
-	// rivalCores is the CPU of other processes from which they, and not a quota, are the cause of a wait for a core.
+	// rivalCores is a threshold for the CPU usage of other processes. Above it, a wait for a core is attributed to those
+	// processes rather than to a quota.
 	rivalCores = 1.0 / 3
-	// roundTrips between nodes are on a delivery's path at most: to the leader and back, and to a follower and back.
+	// roundTrips is the maximum number of round trips between nodes per delivery: one to the leader, and one to a follower.
 	roundTrips = 2
 )
 
@@ -70,8 +72,9 @@ type candidate struct {
 	subject, detail string
 }
 
-// rank orders the resources that are near their limits. A lack of CPU also lengthens the timed syncs and
-// round trips. The disk is last, because syncs are batched: they fill the time long before they limit the rate.
+// rank orders the resources that are near their limits. The CPU ranks high, because a lack of CPU also lengthens the measured
+// syncs and round trips. The disk ranks last, because syncs are batched: the disk is always busy long before it limits
+// throughput.
 func (c candidate) rank() int {
 	switch {
 	case c.share < nearLimit:
@@ -90,7 +93,8 @@ func compareCandidates(a, b candidate) int {
 
 func percent(share float64) string { return fmt.Sprintf("%.0f%%", 100*share) }
 
-// cpu is limited by the node's cores or quota, or by other processes that take the same cores. otherCores is their CPU, or 0 if it is unknown.
+// cpu returns the node's CPU as a candidate. The limit is the node's cores or quota, or other processes that use the same cores. otherCores
+// is the CPU usage of those processes, or 0 if it is unknown.
 func (u NodeUsage) cpu(otherCores float64, nodes []NodeUsage) candidate {
 	c := candidate{node: u.Node, resource: ResourceCPU, subject: "the CPU of " + u.Node}
 	if u.CoreLimit > 0 {
@@ -128,7 +132,7 @@ func (u NodeUsage) describeSharedWait(nodes []NodeUsage) string {
 	return fmt.Sprintf("; %d of %d nodes had a similar wait", n, len(nodes))
 }
 
-// candidates charges a loop's busy time to what has caused most of it: the CPU, the disk, or the loop's own work.
+// candidates attributes a loop's busy time to its main cause: the CPU, the disk, or the loop's own work.
 func (u NodeUsage) candidates(otherCores float64, nodes []NodeUsage) []candidate {
 	cpu := u.cpu(otherCores, nodes)
 	loop := candidate{u.Node, ResourceLoop, u.LoopBusy, "the event loop of " + u.Node, "its busiest loop was busy for that percentage of the time"}
@@ -144,8 +148,9 @@ func (u NodeUsage) candidates(otherCores float64, nodes []NodeUsage) []candidate
 	return []candidate{cpu, loop, disk}
 }
 
-// slowestLink returns the slowest link of the node that is farthest from the others. Both ends see a slow
-// link, so only the sum tells which node is the far one. A link's limit is the target latency, or its default if the run tests none.
+// slowestLink returns the slowest link of the node that is farthest from the other nodes. Both ends of a slow link see the delay, so
+// only the sum of a node's round-trip times identifies the remote node. A link's limit is the target latency, or the default target
+// if the run has none.
 func slowestLink(nodes []NodeUsage, targetMs float64) (c candidate) {
 	farthest := 0.0
 	for _, u := range nodes {
@@ -174,7 +179,8 @@ func (u GeneratorUsage) candidates(targetMs, otherCores float64) []candidate {
 	return []candidate{own, link}
 }
 
-// otherCoresOfGenerator returns OtherCores for the first generator, on whose machine it is measured, and 0 for the others.
+// otherCoresOfGenerator returns OtherCores for the first generator, because it is measured on that generator's machine. It
+// returns 0 for any other generator.
 func (p *Phase) otherCoresOfGenerator(i int) float64 {
 	if i > 0 {
 		return 0
@@ -182,7 +188,7 @@ func (p *Phase) otherCoresOfGenerator(i int) float64 {
 	return p.OtherCores
 }
 
-// bottleneck returns that of one phase. It is pure.
+// bottleneck returns the bottleneck of one phase. It has no side effects.
 func (p *Phase) bottleneck(targetMs float64) Bottleneck {
 	all := []candidate{slowestLink(p.Nodes, targetMs)}
 	for _, u := range p.Nodes {
@@ -205,11 +211,12 @@ func (p *Phase) bottleneck(targetMs float64) Bottleneck {
 	return b
 }
 
-// FindBottleneck takes the bottleneck of the lowest rate that has missed the target latency with a resource
-// near its limit, because a higher rate may exhaust others too. Without such a rate, it takes the highest share of all phases.
+// FindBottleneck reports the bottleneck at the lowest rate that missed the target latency while a resource was near its limit. A
+// higher rate may exhaust other resources too. If there is no such rate, it reports the resource with the highest share in any
+// phase.
 func (r *Result) FindBottleneck() {
 	var chosen *Bottleneck
-	missedAt := 0.0 // deliveries a second
+	missedAt := 0.0 // deliveries per second
 	for i := range r.Phases {
 		p := &r.Phases[i]
 		if len(p.Generators) == 0 {

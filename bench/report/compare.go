@@ -57,7 +57,7 @@ func Compare(w io.Writer, a, b *Result) error {
 // measuredNothing reports whether a run or a merge has failed before its first phase. Its result may lack the load and the setup.
 func (r *Result) measuredNothing() bool { return r.Incomplete != "" && len(r.Phases) == 0 }
 
-// LoadDifferences describes how the load of b differs from that of a, if both had one.
+// LoadDifferences describes how the load of b differs from the load of a, if both results have a load.
 func LoadDifferences(a, b *Result) []string {
 	if a.measuredNothing() || b.measuredNothing() {
 		return nil
@@ -89,7 +89,7 @@ func cell(r *Result, f Figure) string {
 	return quantity(f.Value, f.Unit)
 }
 
-// unitOf leaves out the unit of a size, which its cells have.
+// unitOf omits the unit of a size, because each cell shows its own unit.
 func unitOf(f Figure) string { return strings.TrimPrefix(f.Unit, "B") }
 
 // verdict reports a difference only if the spreads do not overlap. Single runs have no spread.

@@ -10,9 +10,9 @@ type Costs struct {
 	// DeliveryMicros is what is left of the traffic's CPU after the others, for each delivery.
 	// The errors of the other costs add up in this figure, so it is the least exact.
 	DeliveryMicros  float64 `json:"deliveryMicros,omitempty"`
-	VisitMicros     float64 `json:"visitMicros,omitempty"`     // at which nothing waits
-	PushMicros      float64 `json:"pushMicros,omitempty"`      // beyond storing its message, to a push service without TLS
-	HeartbeatMicros float64 `json:"heartbeatMicros,omitempty"` // a ping and its pong, at up to 1,000 a second
+	VisitMicros     float64 `json:"visitMicros,omitempty"`     // a reconnect with no queued messages
+	PushMicros      float64 `json:"pushMicros,omitempty"`      // excludes storing the message; the push service uses no TLS
+	HeartbeatMicros float64 `json:"heartbeatMicros,omitempty"` // a ping and its pong, at up to 1,000 per second
 }
 
 // CostPhases are a phase with all kinds of work, and those with only one. Stored and Pushed may be empty.

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Hardware says, in lines, on which machines the generators and the nodes ran.
+// Hardware returns lines that describe the machines on which the generators and the nodes ran.
 func (r *Result) Hardware() (lines []string) {
 	generator := "the load generator"
 	for _, g := range r.Generators {
@@ -25,7 +25,7 @@ func (r *Result) Hardware() (lines []string) {
 
 var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
 
-// shellCommand returns a command as a POSIX shell reads it.
+// shellCommand returns a command line, quoted for a POSIX shell.
 func shellCommand(args []string) string {
 	words := make([]string, len(args))
 	for i, arg := range args {
@@ -36,7 +36,7 @@ func shellCommand(args []string) string {
 	return strings.Join(words, " ")
 }
 
-// nodeRows are the usage of each node in the phase of the bottleneck, below a row of headings. A generator that is the bottleneck has a row too.
+// nodeRows returns a header row, and each node's usage in the phase of the bottleneck. A generator gets a row too if it is the bottleneck.
 func (r *Result) nodeRows() (rows [][]string) {
 	for _, p := range r.Phases {
 		if r.Bottleneck != nil && p.Name == r.Bottleneck.Phase && len(p.Nodes) > 0 {
@@ -70,7 +70,7 @@ func (p *Phase) usageRows(bottleneck string) [][]string {
 		}
 	}
 
-	if p.OtherCores == 0 { // it is unknown for nodes on other machines
+	if p.OtherCores == 0 { // OtherCores is unknown for nodes on other machines
 		for i := range rows {
 			rows[i] = slices.Delete(rows[i], otherCoresColumn, otherCoresColumn+1)
 		}
@@ -78,7 +78,7 @@ func (p *Phase) usageRows(bottleneck string) [][]string {
 	return rows
 }
 
-// unlessZero formats a figure that is 0 if it was not measured.
+// unlessZero formats a metric for which 0 means "not measured".
 func unlessZero(v float64, unit string) string {
 	if v == 0 {
 		return ""

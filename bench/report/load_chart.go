@@ -14,8 +14,8 @@ import (
 
 const loadChartHeight = 7 * vg.Centimeter
 
-// byLoad returns the phases of a ramp or search, for the last kind of chat, with the lowest rate first.
-// Of two phases at one rate it keeps the later, which is the confirmation.
+// byLoad returns the phases of a ramp or search for the last chat type, lowest rate first. If two phases have the same rate, it
+// keeps the later phase, which is the confirmation.
 func (r *Result) byLoad() (all []Phase) {
 	for _, p := range slices.Backward(r.Phases) {
 		isOtherLoad := len(all) > 0 && p.Chats != all[0].Chats
@@ -28,7 +28,7 @@ func (r *Result) byLoad() (all []Phase) {
 	return all
 }
 
-// loadChart shows latency against load. It returns none for a run at one rate.
+// loadChart plots latency against load. It returns no chart for a run at a single rate.
 func loadChart(r *Result) ([]chart, error) {
 	lines := make([]line, 2)
 	for _, p := range r.byLoad() {

@@ -8,8 +8,8 @@ import (
 	"slices"
 )
 
-// Merge makes one result of all parts of a run. Each part's users write only to each other, so the
-// tallies and the histograms add up exactly. The servers' figures are those that part 1 has read.
+// Merge combines all parts of a run into one result. Each part's users send only to each other, so the counts and the histograms
+// add up exactly. The server metrics come from part 1.
 func Merge(files []File) (*Result, error) {
 	parts, err := inOrder(files)
 	if err != nil {
@@ -44,7 +44,7 @@ func Merge(files []File) (*Result, error) {
 	return &r, nil
 }
 
-// byPart labels each text with its part, unless all parts have it.
+// byPart labels each text with the part that it came from, unless all parts have that text.
 func byPart(parts []File, texts func(*Result) []string) (all []string) {
 	for _, part := range parts {
 		for _, text := range texts(part.Result) {
@@ -77,7 +77,7 @@ func (r *Result) add(part *Result) {
 	r.addTimeline(part.Timeline)
 }
 
-// addTimeline includes another part's seconds, also those after the end of the parts so far.
+// addTimeline merges another part's timeline into r, including any seconds after the current end of r's timeline.
 func (r *Result) addTimeline(timeline []Moment) {
 	end := math.Inf(-1)
 	for i := range r.Timeline {
@@ -91,7 +91,7 @@ func (r *Result) addTimeline(timeline []Moment) {
 	}
 }
 
-// add includes what another part's clients saw.
+// add merges the measurements of another part's clients into p.
 func (p *Phase) add(o *Phase) {
 	if all := float64(p.Messages + o.Messages); all > 0 {
 		p.ClientCPUPerMillion = (p.ClientCPUPerMillion*float64(p.Messages) + o.ClientCPUPerMillion*float64(o.Messages)) / all
@@ -127,8 +127,8 @@ func (p *Phase) add(o *Phase) {
 	}
 }
 
-// addSeries returns a series with the clients' figures of another part added. Each part takes its samples
-// at its own times, so a sample gets the other part's mean over the same interval.
+// addSeries returns the series with another part's client metrics added. The parts take their samples at different times, so each
+// sample gets the other part's mean over the same interval.
 func addSeries(series, other []Second) []Second {
 	sum, from := slices.Clone(series), 0.0
 	for i := range sum {
@@ -142,7 +142,7 @@ func addSeries(series, other []Second) []Second {
 	return sum
 }
 
-// meanBetween returns the mean of the clients' figures between two times, as far as the series reaches.
+// meanBetween returns the mean of the client metrics between two times, as far as the series covers that interval.
 func meanBetween(series []Second, from, to float64) (mean Second) {
 	i, _ := slices.BinarySearchFunc(series, from, func(s Second, at float64) int { return cmp.Compare(s.At, at) })
 	if i == len(series) {
@@ -166,13 +166,13 @@ func (p *Phase) finishMerge() {
 		p.WithWarmUp = p.WarmUpHistograms.Latencies()
 	}
 	p.Histograms, p.WarmUpHistograms = nil, nil
-	if p.Step && p.Rate > 0 { // only in a step has part 1 read the servers over the time of all parts' messages
+	if p.Step && p.Rate > 0 { // only in a step do part 1's server metrics cover the messages of all parts
 		p.ServerCPUPerMillion, p.ClientCPUPerMillion = 1e6*p.ServerCores/p.Rate, 1e6*p.ClientCores/p.Rate
 		p.BytesWrittenPerMessage = float64(p.BytesWritten) / p.Seconds / p.Rate
 	}
 }
 
-// add includes the same second of another part. A second has no histogram, so its latencies are those of the slowest part.
+// add merges the same second of another part into m. A second has no histogram, so it takes the latencies of the slowest part.
 func (m *Moment) add(timeline []Moment) {
 	i, _ := slices.BinarySearchFunc(timeline, m.At-0.5, func(o Moment, at float64) int { return cmp.Compare(o.At, at) })
 	if i == len(timeline) || math.Abs(timeline[i].At-m.At) > 1 {

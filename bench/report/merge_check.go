@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// File is a result with the name under which the user knows it.
+// File is a result, together with the file name that the user passed.
 type File struct {
 	Name string
 	*Result
@@ -25,7 +25,7 @@ func (f File) identity() map[string]string {
 	return id
 }
 
-// Differences describes each name whose values differ, in the order of the names.
+// Differences describes each key whose value differs between a and b, sorted by key.
 func Differences(a, b map[string]string) (all []string) {
 	names := slices.Concat(slices.Collect(maps.Keys(a)), slices.Collect(maps.Keys(b)))
 	slices.Sort(names)
@@ -37,7 +37,7 @@ func Differences(a, b map[string]string) (all []string) {
 	return all
 }
 
-// foreignTo says how a part differs from one of another run, or returns nil.
+// foreignTo describes the differences that show that two parts belong to different runs, or returns nil.
 func (f File) foreignTo(other File) []string {
 	if f.Scenario != other.Scenario { // all flags would differ too
 		return []string{fmt.Sprintf("the scenario is %s, not %s", f.Scenario, other.Scenario)}
@@ -66,7 +66,8 @@ func (r *Result) isPart() bool {
 	return r.Part != nil && r.Part.Index >= 1 && r.Part.Index <= r.Part.Of && r.Part.Of <= PartsMax
 }
 
-// inOrder returns the parts of one run by their index. Its error names each part that is missing, late, repeated, foreign or incomplete.
+// inOrder returns the parts of one run, sorted by index. Its error lists each part that is missing, late, duplicated, incomplete or from
+// another run.
 func inOrder(files []File) ([]File, error) {
 	var errs []error
 	fail := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }

@@ -8,17 +8,17 @@ import (
 	"github.com/rookery-im/rookery/bench/machine"
 )
 
-// Part is one of several generators that make a run together.
+// Part is one of several load generators that share a run.
 type Part struct {
 	Index   int       `json:"index"` // from 1
 	Of      int       `json:"of"`
 	StartAt time.Time `json:"startAt"`
-	Cluster string    `json:"cluster,omitempty"` // its id, if the generator has reached it
+	Cluster string    `json:"cluster,omitempty"` // the cluster's id, if the generator reached the cluster
 	// LateSeconds is set if the generator was not ready at StartAt.
 	LateSeconds float64 `json:"lateSeconds,omitempty"`
 }
 
-// PartsMax bounds Part.Of.
+// PartsMax is the maximum of Part.Of.
 const PartsMax = 1000
 
 func (p Part) String() string { return fmt.Sprintf("part %d/%d", p.Index, p.Of) }
@@ -33,7 +33,8 @@ type Generator struct {
 	Command []string        `json:"command"`
 }
 
-// Histograms are those behind a phase's latencies, by their kind. Only a part keeps them, for the merge.
+// Histograms are the source of a phase's latency percentiles, keyed by kind of latency. Only a part's result keeps them, for the
+// merge.
 type Histograms map[string]*latency.Histogram
 
 // The kinds of latency.
@@ -49,7 +50,7 @@ const (
 	Late       = "late"
 )
 
-// plus adds another part's histograms. It changes neither.
+// plus returns the sum of h and another part's histograms. It modifies neither operand.
 func (h Histograms) plus(other Histograms) Histograms {
 	sum := Histograms{}
 	for _, each := range []Histograms{h, other} {
@@ -63,7 +64,7 @@ func (h Histograms) plus(other Histograms) Histograms {
 	return sum
 }
 
-// SetLatencies takes a phase's percentiles and curves from its histograms.
+// SetLatencies computes a phase's percentiles and curves from its histograms.
 func (p *Phase) SetLatencies(h Histograms) {
 	p.SentMs, p.DeliverMs, p.ReceiptMs = h[Sent].Quantiles(), h[Deliver].Quantiles(), h[Receipt].Quantiles()
 	p.LastMemberMs, p.PingMs, p.HelloMs = h[LastMember].Quantiles(), h[Ping].Quantiles(), h[Hello].Quantiles()
@@ -79,7 +80,7 @@ func (p *Phase) SetLatencies(h Histograms) {
 	}
 }
 
-// Latencies returns the percentiles of a step with its warm-up.
+// Latencies returns the percentiles of a step, including its warm-up.
 func (h Histograms) Latencies() *Latencies {
 	return &Latencies{
 		SentMs: h[Sent].Quantiles(), DeliverMs: h[Deliver].Quantiles(), ReceiptMs: h[Receipt].Quantiles(),

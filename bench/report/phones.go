@@ -6,7 +6,8 @@ import (
 	"slices"
 )
 
-// Title names the scenario, the population that was measured if it has several, and the part if it is one.
+// Title returns the scenario's name. It adds the measured population if the scenario has several, and the part if the result is a
+// part of a run.
 func (r *Result) Title() string {
 	title := r.Scenario
 	if r.Population != "" {
@@ -42,8 +43,8 @@ func (p *Phase) Chat() Chat {
 	}
 }
 
-// SetTraffic takes the figures of each kind of chat from its last step, and those of the whole result from the last of all.
-// A part gets no figures for each delivery, because the servers also work for the other parts.
+// SetTraffic takes each chat type's metrics from the last step of that type, and the overall metrics from the last step of the
+// run. A part gets no per-delivery metrics, because the servers also handle the load of the other parts.
 func (r *Result) SetTraffic() {
 	chats := map[string]*Chat{"direct": &r.Direct, "groups8": &r.Groups8, "groups40": &r.Groups40, "mixed": &r.Mixed}
 	for _, p := range r.Phases {
@@ -69,7 +70,7 @@ const DefaultTargetMs = 100
 
 func (r *Result) targetMs() float64 { return cmp.Or(r.TargetP99Ms, DefaultTargetMs) }
 
-// Holds reports whether the server refused nothing, and accepted and delivered within the target at p99.
+// Holds reports whether the server refused nothing, and the p99 send and delivery latencies met the target.
 func (p *Phase) Holds(targetMs float64) bool {
 	refusedNothing := p.Refused == 0 && len(p.Codes) == 0
 	return refusedNothing && p.SentMs != nil && p.DeliverMs != nil && max(p.SentMs.P99, p.DeliverMs.P99) < targetMs
@@ -87,7 +88,7 @@ func (r *Result) SetHighest(rate float64, confirmation Phase) {
 	}
 }
 
-// SetHighestStep is SetHighest without a search: it takes the highest step below the first that does not hold.
+// SetHighestStep is SetHighest for a run without a search. It takes the last step before the first step that misses the target.
 func (r *Result) SetHighestStep() {
 	var highest Phase
 	for _, p := range r.byLoad() {
@@ -99,7 +100,7 @@ func (r *Result) SetHighestStep() {
 	r.SetHighest(highest.OfferedDeliveries, highest)
 }
 
-// requireTarget records a miss if one of the runs has found no rate that holds.
+// requireTarget records a failed requirement if any run found no rate that meets the target.
 func (r *Result) requireTarget() {
 	foundNone := func(run Result) bool { return run.TargetP99Ms > 0 && run.HighestRate == 0 }
 	if r.Incomplete == "" && (foundNone(*r) || slices.ContainsFunc(r.Runs, foundNone)) {

@@ -26,7 +26,7 @@ func Parse(data []byte) (*Result, error) {
 	return r, nil
 }
 
-// keepRetired keeps the numbers in a field that only a scenario of an earlier release has written.
+// keepRetired preserves the numbers in a field that only the scenarios of earlier releases wrote.
 func (r *Result) keepRetired(path string, value any) {
 	switch value := value.(type) {
 	case float64:

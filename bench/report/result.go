@@ -34,9 +34,9 @@ type Result struct {
 	TLS   bool `json:"tls,omitempty"` // of the devices
 
 	Bottleneck *Bottleneck `json:"bottleneck,omitempty"`
-	// Load has the value of each flag that shapes the load, defaults included. Sizes are those of all parts together.
+	// Load has the value of each flag that affects the load, including defaults. Sizes are totals over all parts.
 	Load map[string]string `json:"load,omitempty"`
-	// Part is set in the result of one of several generators. Generators lists them in the merged result.
+	// Part is set if the result comes from one of several generators. In the merged result, Generators lists all parts.
 	Part       *Part       `json:"part,omitempty"`
 	Generators []Generator `json:"generators,omitempty"`
 
@@ -91,7 +91,7 @@ type Result struct {
 
 	// phones, whose latencies and costs per message are those of the last kind of chat
 	Population       string  `json:"population,omitempty"`                  // waking or resident
-	TargetP99Ms      float64 `json:"targetP99Ms,omitempty"`                 // only if the run has tested it
+	TargetP99Ms      float64 `json:"targetP99Ms,omitempty"`                 // set only if the run tested this target
 	HighestRate      float64 `json:"highestRate,omitempty"`                 // deliveries/s, see Phase.Holds
 	ConfirmedSeconds float64 `json:"highestRateConfirmedSeconds,omitempty"` // of the phase in which it held
 	AtHighest        Chat    `json:"atHighest,omitzero"`
@@ -119,7 +119,7 @@ type Result struct {
 	Browsers *Browsers `json:"browsers,omitempty"`
 
 	// join
-	P99Ratio      float64 `json:"p99Ratio,omitempty"`      // of deliveries, during the move over before it
+	P99Ratio      float64 `json:"p99Ratio,omitempty"`      // p99 delivery latency during the move, divided by the p99 before it
 	MoveSeconds   float64 `json:"moveSeconds,omitempty"`   // from the node's start until every group is where it ought to be
 	MovedReplicas float64 `json:"movedReplicas,omitempty"` // of shards, that are where none was before
 	MovedRatio    float64 `json:"movedRatio,omitempty"`    // to the least that evens out the load
@@ -138,9 +138,9 @@ type Result struct {
 	// resent their unanswered messages.
 	LostConnections int `json:"lostConnections"`
 
-	// Closes is the event that frees a slot in the windows of pairs: sent or receipt.
+	// Closes is the event that frees a slot in a send window of the pairs scenario: sent or receipt.
 	Closes string `json:"closes,omitempty"`
-	// Window1 and OpenLoop are phases of pairs.
+	// Window1 and OpenLoop are phases of the pairs scenario.
 	Window1  *Phase `json:"window1,omitempty"`
 	Window8  *Phase `json:"window8,omitempty"`
 	OpenLoop *Phase `json:"openLoop,omitempty"`
@@ -311,11 +311,11 @@ type Phase struct {
 	Refused uint64            `json:"refused,omitempty"` // error frames for sends
 	Codes   map[string]uint64 `json:"codes,omitempty"`
 
-	// Nodes and Generators have the usage of each, if the phase has lasted a second.
+	// Nodes and Generators report the usage of each node and generator, if the phase lasted at least a second.
 	Nodes      []NodeUsage      `json:"nodes,omitempty"`
 	Generators []GeneratorUsage `json:"generators,omitempty"`
 
-	// Only a part has histograms. Those of the warm-up include the measured time.
+	// Only a part's result has histograms. WarmUpHistograms cover both the warm-up and the measured time.
 	Histograms       Histograms `json:"histograms,omitempty"`
 	WarmUpHistograms Histograms `json:"warmUpHistograms,omitempty"`
 

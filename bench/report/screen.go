@@ -55,7 +55,7 @@ func Screen(w io.Writer, r *Result) error {
 	return err
 }
 
-// verdict is the last lines of the output: the bottleneck, and the summary.
+// verdict returns the last lines of the output: the bottleneck and the summary.
 func (r *Result) verdict() string {
 	if r.Bottleneck == nil {
 		return r.Summary()
@@ -63,7 +63,7 @@ func (r *Result) verdict() string {
 	return r.Bottleneck.Sentence + "\n" + r.Summary()
 }
 
-// writeSteps lists the steps of a ramp or of several kinds of chat, and the rates of a search.
+// writeSteps lists the steps of a ramp or of several chat types, and the rates of a search.
 func writeSteps(w io.Writer, r *Result) {
 	steps := slices.DeleteFunc(slices.Clone(r.Phases), func(p Phase) bool { return !p.Step || p.DeliverMs == nil })
 	trials := slices.DeleteFunc(r.byLoad(), func(p Phase) bool { return p.Step || p.DeliverMs == nil })
@@ -116,7 +116,7 @@ func withUnit(v float64, unit string) string {
 	return strings.TrimSpace(number + " " + unit)
 }
 
-// spreadOf returns the least and the most of a figure in several runs, or "".
+// spreadOf returns the minimum and maximum of a metric over several runs, or "".
 func (r *Result) spreadOf(f Figure) string {
 	s, ok := r.Spread[f.Name]
 	if !ok {
@@ -125,7 +125,7 @@ func (r *Result) spreadOf(f Figure) string {
 	return quantity(s[0], f.Unit) + " to " + quantity(s[1], f.Unit)
 }
 
-// quantity is a number, with its unit only if that depends on the number.
+// quantity formats a number. It adds the unit only if the unit depends on the number's magnitude.
 func quantity(v float64, unit string) string {
 	if strings.HasPrefix(unit, "B") {
 		return withUnit(v, "B")

@@ -8,16 +8,16 @@ import (
 	"strings"
 )
 
-// A step is a phase at a given rate. Closed loops and the trials of a search are no steps.
-// The phase of a restart is a step of the kind of chat that it continues.
+// A step is a phase at a given rate. Closed loops and the trials of a search are not steps.
+// The phase of a restart is a step of the chat type that it continues.
 //
-//   - An upper bound holds for every step of each run. A message that is still open at a step's end counts
-//     with its wait so far.
-//   - A lower bound on rate, visitsPerSecond or deliveriesPerSecond holds for every step that offers more than
-//     the bound. A server that catches up within the step meets the bound, so only a bound on latency finds
-//     that outage. The closed loop's rate of pairs is always tested.
-//   - Where these rules cover no step, a requirement tests the figure of the whole result.
-//   - A comparison tests each step that both runs have, and a step with the figure in only one run is a miss.
+//   - A maximum is checked in every step of each run. A message that is still in flight at the end of a step
+//     counts with its latency so far.
+//   - A minimum for rate, visitsPerSecond or deliveriesPerSecond is checked only in steps whose target rate is
+//     higher. A server that stalls and catches up within the step meets the minimum, so only a latency threshold
+//     detects that outage. The closed-loop rate of the pairs scenario is always checked.
+//   - If these rules select no step, the requirement is checked against the overall metric of the result.
+//   - A comparison checks each step that both runs have. It fails if only one run has the metric for that step.
 //     A count that is 0 in both runs meets ==0, and otherwise has the ratio 1.
 
 // The figures whose upper bounds hold for every step. Costs per message are not among

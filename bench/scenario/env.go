@@ -30,10 +30,10 @@ type Env struct {
 	// Spawn returns the command for another process that runs load.Serve. If nil, one worker must
 	// suffice.
 	Spawn func() *exec.Cmd
-	// Payload, PayloadMax and Sources are those of load.Setup.
+	// Payload, PayloadMax and Sources have the same meaning as in load.Setup.
 	Payload, PayloadMax int
 	Sources             []netip.Addr
-	// RoundTrip is that to the servers, if it was measured.
+	// RoundTrip is the round-trip time to the servers, if it was measured.
 	RoundTrip time.Duration
 	// Part is set if this is one of several generators.
 	Part *report.Part
@@ -51,7 +51,7 @@ type Env struct {
 
 	// unobserved, if set, is why samples leave out the counters of the server.
 	unobserved string
-	// nextTurn is when the timetable of a part begins its next phase.
+	// nextTurn is the scheduled start of this part's next phase.
 	nextTurn time.Time
 	// What Run keeps for the case that the scenario ends early.
 	result    *report.Result
@@ -213,10 +213,10 @@ func newRun() (string, ledger.Run, error) {
 	return fmt.Sprintf("bench-%08x-", n), ledger.Run{Start: uint64(time.Now().UnixMilli()), Tag: uint16(n & 0xfff)}, nil
 }
 
-// workersMax bounds the processes of one generator.
+// workersMax limits the number of worker processes of one generator.
 const workersMax = 200
 
-// descriptorsFor returns the least limit at which workers gives one worker so many connections.
+// descriptorsFor returns the lowest file descriptor limit at which Env.workers assigns that many connections to one worker.
 func descriptorsFor(connections int) int { return connections + min(connections, reserved) }
 
 // workers is how many are needed.

@@ -29,11 +29,11 @@ func StartHook() (flags []string, stop func() error, err error) {
 
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
 		if _, err := io.Copy(io.Discard, request.Body); err == nil {
-			_, _ = io.WriteString(w, `{"allow":true}`) // the node counts a failure
+			_, _ = io.WriteString(w, `{"allow":true}`) // the node counts a failed write as a hook failure
 		}
 	})}
 	var serving sync.WaitGroup
-	serving.Go(func() { _ = server.Serve(l) }) // it returns when stop closes the server
+	serving.Go(func() { _ = server.Serve(l) }) // Serve returns when stop closes the server
 	stop = func() error {
 		defer serving.Wait()
 		return errors.Join(server.Close(), os.RemoveAll(dir))

@@ -222,7 +222,7 @@ func (i *Idle) Run(ctx context.Context, env *Env) (_ *report.Result, err error) 
 		}
 		r.MaxStallMs = max(r.MaxStallMs, stall)
 	}
-	r.Phases[len(r.Phases)-1].Generators = nil // a forced collection takes all CPU, and is no bottleneck
+	r.Phases[len(r.Phases)-1].Generators = nil // a forced garbage collection uses all CPU, but is not a bottleneck
 	each, err := w.oneToEach(ctx, 0, sample)
 	if err != nil {
 		return nil, err

@@ -313,7 +313,7 @@ func perMessage(p *report.Phase, a, b sample) {
 	p.BytesWrittenPerMessage = float64(p.BytesWritten) / float64(p.Messages)
 }
 
-// histograms returns those of a phase, to which it adds the report's error codes.
+// histograms returns a phase's histograms. It also adds the report's error codes to the phase.
 func histograms(p *report.Phase, r load.Report) report.Histograms {
 	if len(r.Codes) > 0 {
 		p.Codes = r.Codes
@@ -322,14 +322,14 @@ func histograms(p *report.Phase, r load.Report) report.Histograms {
 		report.Sent: r.Sent, report.Deliver: r.Delivered, report.Receipt: r.Receipted, report.LastMember: r.Last,
 		report.Attempt: r.Attempt, report.Ping: r.Ping, report.Visit: r.Visit, report.Late: r.Late,
 	}
-	if p.Offered == 0 { // a closed loop has no schedule but that of the pings
+	if p.Offered == 0 { // in a closed loop, only the pings have a schedule
 		h[report.Late] = r.PingLate
 	}
 	return h
 }
 
-// setLatencies completes a phase. A part keeps its histograms for the merge, and drops the servers'
-// costs for each message, because they include those of the other parts' messages.
+// setLatencies completes a phase. A part keeps its histograms for the merge. It drops the servers' per-message costs, because
+// they include the work for the other parts' messages.
 func (e *Env) setLatencies(p *report.Phase, h report.Histograms) {
 	if p.SetLatencies(h); e.Part != nil {
 		p.Histograms, p.ServerCPUPerMillion, p.BytesWrittenPerMessage = h, 0, 0

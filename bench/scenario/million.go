@@ -14,7 +14,7 @@ import (
 	"github.com/rookery-im/rookery/bench/report"
 )
 
-// Million connects as many real sessions as the machine holds, and then sends a message to each.
+// Million connects as many real sessions as the machine can support, and then sends a message to each.
 //
 // It connects in steps of up to 19,000, each from a new worker process. If one process may not open enough
 // descriptors, the run adds gateways: 53 at a limit of 20,000. The run adds 2.4 million sessions at most, and stops
@@ -33,9 +33,9 @@ type Million struct {
 
 // Bounds of million.
 const (
-	millionMost = stepMost * stepsMost // sessions
-	stepMost    = 19_000               // sessions of one step
-	stepsMost   = 128                  // each has up to two processes, and a /16 of source addresses
+	millionMost = stepMost * stepsMost // maximum number of sessions
+	stepMost    = 19_000               // maximum number of sessions per step
+	stepsMost   = 128                  // each step has up to two processes, and a /16 of source addresses
 	stepTimeout = time.Minute
 	nodeSpare   = 1000 // descriptors that a node does not give to sessions
 	growShare   = 0.65 // of Within; the rest is for the messages

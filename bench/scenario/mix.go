@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// mix is --mix: the weight of each kind of chat among the deliveries, by the size of its groups.
+// mix is --mix: each chat type's weight among the deliveries, keyed by group size.
 type mix map[int]float64
 
 const (
@@ -22,7 +22,7 @@ func defaultMix() mix { return mix{directSize: 1, 8: 1, 40: 1} }
 
 var groupKind = regexp.MustCompile(`^groups?(\d{1,7})$`)
 
-// sizeOf returns the size of a kind of chat, such as direct or group8.
+// sizeOf returns the group size of a chat type, such as direct or group8.
 func sizeOf(kind string) (size int, known bool) {
 	if m := groupKind.FindStringSubmatch(kind); m != nil {
 		size, _ = strconv.Atoi(m[1]) // the pattern allows only a few digits
@@ -70,7 +70,7 @@ func (m *mix) Set(list string) error {
 	return nil
 }
 
-// of returns the mix of one of --chats.
+// of returns the mix for one value of --chats.
 func (m mix) of(chats string) mix {
 	if size, isOneKind := sizeOf(chats); isOneKind {
 		return mix{size: 1}
@@ -78,7 +78,7 @@ func (m mix) of(chats string) mix {
 	return m
 }
 
-// share returns a kind's part of the deliveries, from 0 to 1.
+// share returns a chat type's fraction of the deliveries, from 0 to 1.
 func (m mix) share(size int) float64 {
 	sum := 0.0
 	for _, kind := range slices.Sorted(maps.Keys(m)) {

@@ -9,21 +9,21 @@ import (
 	"github.com/rookery-im/rookery/bench/report"
 )
 
-// Divisible is a scenario of which several generators can each run a part. No coordinator paces them:
-// each follows a timetable that begins at the common start, or watches the servers' metrics.
+// Divisible is a scenario that can be split among several generators. There is no coordinator. Each generator follows a timetable
+// that begins at the common start time, or watches the servers' metrics.
 type Divisible interface {
 	// Divide reduces valid parameters to the part's share.
 	Divide(report.Part)
 }
 
 const (
-	// lateMax is how long after its time a part may begin a phase.
+	// lateMax is how late a part may begin a phase.
 	lateMax = time.Second
-	// partGap is the pause after a phase, in which all parts finish it.
+	// partGap is the pause after a phase, which lets all parts finish that phase.
 	partGap = 3 * time.Second
-	// readByFirstPart is why the other parts have no figures of the servers.
+	// readByFirstPart explains why the other parts have no server metrics.
 	readByFirstPart = "only part 1 reads them"
-	// othersWithin bounds the wait for the sessions of the other parts.
+	// othersWithin limits the wait for the sessions of the other parts.
 	othersWithin = time.Hour
 )
 
@@ -35,7 +35,7 @@ func (e *Env) parts() int {
 	return e.Part.Of
 }
 
-// generatorName names this generator in a bottleneck.
+// generatorName returns this generator's name in a bottleneck report.
 func (e *Env) generatorName() string {
 	if e.Part == nil {
 		return "load generator"
@@ -52,7 +52,7 @@ func CheckStart(part *report.Part) error {
 	return fmt.Errorf("%s is late: it was ready %.0f s after --start-at; pass a later --start-at to all parts", part, part.LateSeconds)
 }
 
-// awaitTurn waits until the timetable begins the next phase. A whole run does not wait.
+// awaitTurn waits for the scheduled start of the next phase. A run with a single generator does not wait.
 func (e *Env) awaitTurn(ctx context.Context, name string, lasts time.Duration) error {
 	if e.Part == nil {
 		return nil
@@ -83,7 +83,7 @@ func (e *Env) checkSeesAllParts() error {
 	return nil
 }
 
-// awaitAllParts waits until the nodes hold the sessions of all parts, and then until each part has seen that.
+// awaitAllParts waits until the sessions of all parts are connected. It then pauses, so that every part can observe this too.
 func (e *Env) awaitAllParts(ctx context.Context, sessions int) error {
 	if e.Part == nil {
 		return nil
@@ -98,7 +98,7 @@ func (e *Env) awaitAllParts(ctx context.Context, sessions int) error {
 		if connected >= sessions {
 			return pass(ctx, partGap)
 		}
-		if now := m[metricConnections] + m[metricActivations]; now > progress { // a part may still be making its users
+		if now := m[metricConnections] + m[metricActivations]; now > progress { // a part may still be creating its users
 			progressed, progress = time.Now(), now
 		}
 		if time.Since(progressed) > shutOutAfter || time.Since(began) > othersWithin {
@@ -113,7 +113,7 @@ func (e *Env) awaitAllParts(ctx context.Context, sessions int) error {
 // sessions is the size of idle and storm, whose users come in pairs.
 type sessions struct {
 	Sessions int
-	all      int // of all parts, after Divide
+	all      int // the total over all parts, set by Divide
 }
 
 // Divide keeps the part's share of the pairs.

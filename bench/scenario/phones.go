@@ -46,11 +46,11 @@ type Phones struct {
 	accounts           int     // all users, if there are more than those with chats
 	deliveriesPerVisit float64 // gives Connects, unless that is set
 
-	parts int // after Divide; Ramp stays that of all parts, because it names the phases
+	parts int // set by Divide; Ramp remains the total over all parts, because the phase names use it
 	given func(flag string) bool
 }
 
-// A phase has one kind of chat, or is mixed: --mix then gives the share of each kind.
+// A phase has one chat type, or is mixed. In a mixed phase, --mix sets the share of each type.
 const (
 	phoneChats  = "direct,groups8,groups40,mixed"
 	directChats = "direct"
@@ -138,19 +138,19 @@ func (f rampFlag) Set(list string) (err error) {
 	return nil
 }
 
-// Divide keeps a part's share of the users and rates. Parts make no search and no phases for costs, which would need a coordinator.
+// Divide keeps a part's share of the users and rates. Parts skip the search and the cost phases, which would need a coordinator.
 func (p *Phones) Divide(part report.Part) {
 	p.parts, p.Search, p.Costs = part.Of, false, false
 	p.Users, p.Connects = part.Share(p.Users), p.Connects/float64(part.Of)
-	if p.accounts > 0 { // its users with chats are rounded for each part
+	if p.accounts > 0 { // the number of users with chats is rounded in each part
 		p.accounts = max(part.Share(p.accounts), people.New(p.Users, p.Offline, 0).All)
 	}
 }
 
-// share returns this generator's share of a rate of the run.
+// share returns this generator's share of a total rate.
 func (p *Phones) share(rate float64) float64 { return rate / float64(max(1, p.parts)) }
 
-// groupSizes returns the sizes of all groups in the run, after directSize.
+// groupSizes returns directSize, followed by the sizes of all groups in the run.
 func (p *Phones) groupSizes() []int {
 	sizes := append(slices.Collect(maps.Keys(p.Mix)), directSize)
 	for chats := range strings.SplitSeq(p.Chats, ",") {
@@ -312,7 +312,7 @@ func (p *Phones) run(ctx context.Context, env *Env, name string) (_ *report.Resu
 func (p *Phones) measureTraffic(ctx context.Context, w *phoneWorld, r *report.Result) (last report.Phase, err error) {
 	kinds := strings.Split(p.Chats, ",")
 	for i, chats := range kinds {
-		// The offline users' fetch takes an unknown time, for which the timetable of parts has no room.
+		// The offline users take an unknown time to fetch their messages, and the parts' timetable cannot allow for that.
 		if last, err = p.ramp(ctx, w, r, chats, p.parts > 0 && i < len(kinds)-1); err != nil {
 			return last, err
 		}

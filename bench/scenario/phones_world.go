@@ -48,7 +48,7 @@ type phoneWorld struct {
 }
 
 type chatKind struct {
-	size  int // of a group, or directSize
+	size  int // the group size, or directSize
 	flows load.Span
 	reach float64 // recipients who get a message during a phase: the connected ones, or all if there are visits
 }
@@ -108,7 +108,7 @@ func (w *phoneWorld) populate(p *Phones) (people.Population, error) {
 	if err := w.env.checkOneWorker(all.All+visitors, "lower --users, or distribute the run with --part"); err != nil {
 		return all, err
 	}
-	// The offline users disconnect before a phase, and each visit ends with a close.
+	// The offline users disconnect before a phase, and each reconnect also ends with a closed connection.
 	closed := all.All - all.Connected + int(visits*min(time.Minute, times(p.steps(), p.Warm+p.During)).Seconds())
 	return all, w.env.checkRoom(all.All+visitors, closed)
 }
@@ -133,7 +133,8 @@ func (w *phoneWorld) connectAll(ctx context.Context, run ledger.Run, s *load.Set
 	return err
 }
 
-// addChats adds direct chats and every kind of --mix whatever is measured, so that users always have the same rows.
+// addChats adds direct chats and every chat type of --mix, regardless of which type is measured, so that users always have the
+// same rows.
 func (w *phoneWorld) addChats(s *load.Setup, all people.Population, sizes []int, visits bool) {
 	for _, size := range sizes {
 		k := chatKind{size: size}

@@ -10,14 +10,15 @@ import (
 	"github.com/rookery-im/rookery/bench/machine"
 )
 
-// checkRoom refuses a run that could not have its size. This generator holds so many connections at once,
-// and closes so many within a minute, for which the kernel keeps their ports.
+// checkRoom refuses a run that exceeds the available capacity. held is this generator's number of concurrent connections. closed
+// is the number that it closes within a minute, during which the kernel keeps their ports.
 func (e *Env) checkRoom(held, closed int) error {
 	_, err := e.workers(held)
 	return errors.Join(err, e.checkNodes(held*e.parts()), e.checkPorts(machine.ReadPorts(os.DirFS("/")), held, closed))
 }
 
-// checkOneWorker refuses a run whose users must all be in one worker, and cannot be. smaller says how to make the run smaller.
+// checkOneWorker refuses a run whose users must all be in one worker, but do not fit. smaller tells the user how to reduce the
+// run.
 func (e *Env) checkOneWorker(users int, smaller string) error {
 	var errs []error
 	if e.Workers > 1 {
@@ -43,7 +44,7 @@ func (e *Env) checkNodes(held int) error {
 	return nil
 }
 
-// checkPorts counts the local ports, which each pair of a source and a server's address has to itself.
+// checkPorts checks that there are enough local ports. Each pair of source and server address has the whole port range.
 func (e *Env) checkPorts(ports machine.Ports, held, closed int) error {
 	targets := map[netip.AddrPort]bool{}
 	for _, to := range e.Node.Addresses() {

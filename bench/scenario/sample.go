@@ -22,9 +22,9 @@ type sample struct {
 	process   machine.Process
 	system    machine.System
 	metrics   target.Metrics
-	nodes     []target.Reading      // of which metrics is the sum
-	generator report.GeneratorUsage // without what load has
-	waited    time.Duration         // by this process, for a core
+	nodes     []target.Reading      // per-node readings; metrics is their sum
+	generator report.GeneratorUsage // excludes the values that load reports
+	waited    time.Duration         // how long this process has waited for a core
 	series    []report.Second
 	// pause bounds the collector's longest pause so far, and exactPause is the longest that is known exactly.
 	pause, exactPause float64
@@ -151,7 +151,7 @@ func (e *Env) vet(a, b *sample) {
 	}
 }
 
-// sentByAllParts bounds the messages of the whole run, from those of this generator.
+// sentByAllParts estimates an upper limit for the messages that all parts sent, from this generator's count.
 func (e *Env) sentByAllParts(ours float64) float64 {
 	switch {
 	case e.Part == nil:

@@ -18,11 +18,12 @@ const (
 	metricShardSyncTime  = "rookery_shard_sync_seconds_sum"
 	metricCommitterSyncs = "rookery_shard_committer_syncs_total"
 	metricRoundTrip      = "rookery_peer_round_trip_seconds"
-	// shortestUsage is the least time that gives a usage. A node adds to its loops' busy time only a few times a second.
+	// shortestUsage is the shortest interval over which usage is computed. A node updates its loops' busy time only a few times
+	// per second.
 	shortestUsage = time.Second
 )
 
-// setUsage gives a phase what each node and the generator have used between two samples.
+// setUsage records in a phase the resource usage of each node and of the generator between two samples.
 func setUsage(p *report.Phase, a, b sample) {
 	if b.at.Sub(a.at) < shortestUsage {
 		return
@@ -37,7 +38,7 @@ func setUsage(p *report.Phase, a, b sample) {
 
 	for _, to := range b.nodes {
 		i := slices.IndexFunc(a.nodes, func(from target.Reading) bool { return from.Node == to.Node })
-		if i < 0 { // it has joined since
+		if i < 0 { // the node joined after the first sample
 			continue
 		}
 		if hasRestarted(a.nodes[i].Metrics, to.Metrics) {

@@ -63,7 +63,7 @@ type About struct {
 	Listen          string          `json:"listen"`
 	Registration    string          `json:"registration"`
 	CheckpointEvery string          `json:"checkpointEvery"`
-	Connections     int             `json:"connections"` // the most that it accepts
+	Connections     int             `json:"connections"` // the maximum number that the node accepts
 	ShardLoops      int             `json:"shardLoops"`
 	Rates           map[string]Rate `json:"rates"`
 }
@@ -147,7 +147,7 @@ func (a *Admin) About(ctx context.Context) (about About, err error) {
 	return about, err
 }
 
-// ClockSkew returns how far the node's clock is at least from this machine's, give or take half a second.
+// ClockSkew returns the minimum skew between the node's clock and this machine's, to within half a second.
 func (a *Admin) ClockSkew(ctx context.Context) (time.Duration, error) {
 	var header http.Header
 	asked := time.Now()

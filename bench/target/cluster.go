@@ -180,7 +180,7 @@ func (n *Node) ReadEach(ctx context.Context) (all []Reading, err error) {
 	return all, nil
 }
 
-// Sum adds up the metrics of several nodes. Of quantiles, it takes the highest.
+// Sum adds up the metrics of several nodes. For a quantile, it takes the highest value.
 func Sum(all []Reading) Metrics {
 	sum := Metrics{}
 	for _, r := range all {

@@ -39,7 +39,7 @@ type Node struct {
 	// Others are the other nodes of the cluster. Metrics and Process then cover all nodes together.
 	Others []*Node
 
-	name string // unless it is our own
+	name string // empty if the bench started this node
 	own  *own
 	rest *http.Client // of the first endpoint
 }

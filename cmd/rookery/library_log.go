@@ -6,7 +6,7 @@ import (
 	"io"
 )
 
-// unsolicited begins the line in which net/http quotes what a server has sent after its response.
+// unsolicited is the start of the log line in which net/http quotes data that a server sent after its response.
 const unsolicited = "Unsolicited response received on idle HTTP channel"
 
 // libraryLog is the output of package log, which libraries write to. It removes the quote from the line

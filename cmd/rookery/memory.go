@@ -16,7 +16,7 @@ import (
 // buffers, the store's mapped files and the process that hashes passwords.
 const heapPercent = 80
 
-// followMemoryLimit fits the collector and the defaults to the lower of the cgroup's limit and the machine's memory.
+// followMemoryLimit adapts the garbage collector and the defaults to the lower of the cgroup's limit and the machine's memory.
 func followMemoryLimit(e *settings.Effective, ofCgroup, ofMachine memlimit.Provider, log *slog.Logger) {
 	limit := int64(math.MaxInt64)
 	for _, read := range []memlimit.Provider{ofCgroup, ofMachine} {

@@ -215,7 +215,7 @@ func decode(b []byte) (talk.Event, error) {
 		return talk.ClockCompared{Ahead: r.Ahead}, nil
 	case isTimerOwed:
 		return talk.TimerOwed{Conversation: r.With, From: r.Time}, nil
-	case isTimerUntold, isTimerUnsure: // only releases up to 0.9 have a use for these
+	case isTimerUntold, isTimerUnsure: // only releases up to 0.9 use these records
 		return talk.Named{}, nil
 	case isKept:
 		return talk.Kept{Conversation: r.With, UpTo: r.Time}, nil

@@ -19,7 +19,7 @@ type Body struct {
 	Label plain.Text
 	// Seconds is the duration of a timer, or 0 if it is off.
 	Seconds uint32
-	// Lifetime is the timer that the message repeats. On an adopted timer, it is the one that was adopted.
+	// Lifetime is the chat's timer, as carried by the message. For an adopted timer, it is the lifetime that was adopted.
 	Lifetime Lifetime
 	// File is the pointer to a file, in JSON. Text is then its caption.
 	File string
@@ -60,7 +60,7 @@ type Settled struct {
 	Order, Time      uint64
 	Refusal          string
 	Protection       Protection // Encrypted, or empty
-	Lifetime         Lifetime   // of an encrypted message
+	Lifetime         Lifetime   // set for an encrypted message
 	Rewritten        *Body      // what the recipients get, if the server has changed it
 }
 
