@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// A description of traffic or of a part that cannot be run is refused with its cause.
+// Invalid traffic or part flags are refused with an error that gives the cause.
 func TestWrongLoadsAreRefused(t *testing.T) {
 	const start = " --start-at 2020-01-01T00:00:00Z"
 	for flags, want := range map[string]string{
@@ -49,7 +49,7 @@ func TestRecordedCommandKeepsAddresses(t *testing.T) {
 	}
 }
 
-// Results of 0.9 record their load only in their command, and may be of a scenario that has gone.
+// Results of 0.9 record their load only in their command line, and may come from a scenario that no longer exists.
 func TestCompareOfEarlierResults(t *testing.T) {
 	write := func(scenario, flags, fields string) string {
 		path := filepath.Join(t.TempDir(), "result.json")
@@ -77,7 +77,7 @@ func TestCompareOfEarlierResults(t *testing.T) {
 	}
 }
 
-// A merge or run that has failed before its first phase had no load and no setup that could differ. It still meets no requirement.
+// A merge or run that failed before its first phase has no load or setup to compare. It still fails every requirement.
 func TestCompareWithAFailure(t *testing.T) {
 	failed, whole := filepath.Join(t.TempDir(), "failed.json"), filepath.Join(t.TempDir(), "whole.json")
 	text := `{"scenario":"peak","valid":true,"rate":5,"tls":true,"sessions":120,"load":{"--users":"120"},"machine":{"cores":2}}`

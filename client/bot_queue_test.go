@@ -137,7 +137,7 @@ func TestNewMessagesCauseOneRetryPerSecond(t *testing.T) {
 	})
 }
 
-// No later message is tried while nothing shows that the handler works, so it does not matter after which attempt the outage ends.
+// No later message is tried until there is evidence that the handler works. So the order is kept whenever the outage ends.
 func TestOutageKeepsTheOrderWheneverItEnds(t *testing.T) {
 	for attempts := range int64(16) {
 		synctest.Test(t, func(t *testing.T) {
@@ -150,7 +150,8 @@ func TestOutageKeepsTheOrderWheneverItEnds(t *testing.T) {
 	}
 }
 
-// A run of poison messages holds up no other conversation. It holds up its own until the handler has succeeded for another message.
+// A series of poison messages blocks no other conversation. It blocks its own conversation until the handler succeeds for another
+// message.
 func TestPoisonMessagesLetOthersPass(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := linked(t)
@@ -198,7 +199,7 @@ func TestBotKeepsAMessageForOverADay(t *testing.T) {
 	})
 }
 
-// A message waits in the store as long as on the server.
+// A message is kept in the store for as long as the server would queue it.
 func TestBotDropsAMessageAfterTheTimeToLive(t *testing.T) {
 	const day = 24 * time.Hour
 	for name, test := range map[string]struct {
@@ -284,7 +285,8 @@ func TestBotReleasesRestoredMessages(t *testing.T) {
 	})
 }
 
-// Release 0.9 wrote testdata/aside.store against the fake server. Its handler had failed for "kept", which it had acked.
+// Release 0.9 wrote testdata/aside.store against the fake server. That bot's handler had failed for "kept", and the bot had acked
+// the message.
 func TestStoreWithARetryQueueOpens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := startOutageBot(t, openFixture(t, "aside.store"), answeringREST())
@@ -375,8 +377,8 @@ func TestRetryQueueInAnEncryptedChat(t *testing.T) {
 	})
 }
 
-// fullQueue has 64 messages of a MiB from so many users. Each is in a group of its own, and has just failed for the first time.
-// hasRoom reports whether the queue stores another user's message.
+// fullQueue returns a queue with 64 messages of 1 MiB from the given number of users. Each message is in a separate group, and
+// has just failed for the first time. hasRoom reports whether the queue stores another user's message.
 func fullQueue(t *testing.T, users int) (q *queue, tasks []*task, hasRoom func() bool) {
 	c := connectTo(t, newFakeServer(t), Config{Logger: (&notes{}).logger()})
 	t.Cleanup(func() { _ = c.Close() })
@@ -392,7 +394,7 @@ func fullQueue(t *testing.T, users int) (q *queue, tasks []*task, hasRoom func()
 	return q, tasks, func() bool { return q.store(other) }
 }
 
-// A user who floods the queue with poison loses their own messages, in whichever groups. An outage costs no message.
+// A user who floods the queue with poison messages loses their own messages, in any group. An outage loses no message.
 func TestFloodPushesOutNobodyElse(t *testing.T) {
 	for users, wantRoom := range map[int]bool{3: true, 16: false} {
 		synctest.Test(t, func(t *testing.T) {
@@ -408,7 +410,7 @@ func TestFloodPushesOutNobodyElse(t *testing.T) {
 	}
 }
 
-// Poison messages add up over weeks, and must not stop a bot that works. A long outage and its end cost no message.
+// Poison messages add up over weeks, and must not stop a working bot. No message is lost during or after a long outage.
 func TestFullQueueDropsOldPoison(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q, tasks, hasRoom := fullQueue(t, 16)

@@ -367,7 +367,7 @@ func TestBotLeavesQuarantinedRepliesQueued(t *testing.T) {
 	})
 }
 
-// Only the final refusal of a reply ends the attempts, and only if the handler fails with it.
+// Only the permanent refusal of a reply stops the retries, and only if the handler fails with that error.
 func TestBotDropsAMessageWhoseReplyIsRefused(t *testing.T) {
 	for name, test := range map[string]struct {
 		failure   func(refusal error) error
@@ -401,7 +401,7 @@ func TestBotDropsAMessageWhoseReplyIsRefused(t *testing.T) {
 	}
 }
 
-// A handler that ignores its timeout is retried, and cannot reply behind the retry.
+// A handler that ignores its timeout is retried, and the timed-out call can no longer reply.
 func TestBotRetriesAHandlerThatExceedsItsTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, seen, log := newFakeServer(t), &notes{}, &notes{}
@@ -432,7 +432,8 @@ func TestBotRetriesAHandlerThatExceedsItsTimeout(t *testing.T) {
 	})
 }
 
-// One user makes handlers hang in many groups, and floods the groups. That must take neither all handlers nor all lent events.
+// One user makes handlers hang in many groups, and floods those groups. That user must not occupy all handlers, or all unacked
+// events.
 func TestHungHandlersHoldUpNoOtherUser(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, seen := newFakeServer(t), &notes{}

@@ -7,7 +7,7 @@ import (
 	"github.com/rookery-im/rookery/client"
 )
 
-// adminsOnly returns a group of alice and bob in which bob has written once before only admins could.
+// adminsOnly returns a group of alice and bob. Bob wrote once before sending was restricted to admins.
 func adminsOnly(t *testing.T, n *node, encrypt bool) (alice, bob *client.Client, group client.Conversation, earlier string) {
 	name := map[bool]string{true: "sealed-", false: "plain-"}[encrypt]
 	join := func(user string) *client.Client {
@@ -60,7 +60,7 @@ func TestWhatAMemberMaySendWhereOnlyAdminsMay(t *testing.T) {
 	}
 }
 
-// A change of the members goes by REST, and must not overtake the messages that wait in the outbox.
+// A membership change uses REST, and must not overtake the messages that are queued in the outbox.
 func TestARemovalFollowsEarlierMessages(t *testing.T) {
 	t.Parallel()
 	alice, bob, group, _ := adminsOnly(t, newNode(t), true) // the first message must wait for its key

@@ -20,7 +20,7 @@ var (
 	place     = regexp.MustCompile(`Berlin|52\.5`)
 )
 
-// The TypeScript SDK must treat each file in the same way, and runs the same table. Its head explains the format.
+// The TypeScript SDK must treat each file in the same way, and runs the same table. The table's header explains the format.
 func TestLocations(t *testing.T) {
 	t.Parallel()
 	table, err := os.ReadFile("../sdk/conformance/locations.txt")

@@ -24,7 +24,8 @@ import (
 	"github.com/rookery-im/rookery/internal/testing/waittest"
 )
 
-// The TypeScript SDK must end a login in the same way, and runs the same table. Its head explains the format.
+// The TypeScript SDK must handle a revoked login in the same way, and runs the same table. The table's header explains the
+// format.
 func TestLogins(t *testing.T) {
 	t.Parallel()
 	table, err := os.ReadFile("../sdk/conformance/logins.txt")
@@ -88,7 +89,7 @@ func output(t *testing.T, program string, args ...string) string {
 	return string(out)
 }
 
-// linkedDevice is the answer of the server API that links a device, or gives it a token.
+// linkedDevice is the server API's response when it links a device or issues a token.
 type linkedDevice struct {
 	User         string `json:"user"`
 	Device       uint32 `json:"device"`
@@ -126,16 +127,16 @@ type loginStory struct {
 	server, elsewhere *loginServer
 	user              string
 	store             client.Store
-	device, newest    linkedDevice // this store's, and the last of those that have evicted it
+	device, newest    linkedDevice // this store's device, and the last of the devices that evicted it
 	source            string
 	proxyStatus       int
 	isElsewhere       bool
 
-	client   *client.Client // nil while it is closed
+	client   *client.Client // nil while the client is closed
 	report   string
 	erased   bool
 	asked    atomic.Bool  // since the last start
-	failures atomic.Int32 // likewise: calls of the source that gave no valid token, or else answers of the proxy
+	failures atomic.Int32 // since the last start: source calls without a valid token, or else responses from the proxy
 }
 
 // run returns the last three cells of the line.
@@ -232,7 +233,7 @@ func (s *loginStory) serverStep(step string) {
 		s.server.start()
 	case "snapshot":
 		s.server.kill()
-		output(s.t, "cp", "-a", data, saved) // it keeps sparse files small
+		output(s.t, "cp", "-a", data, saved) // cp keeps sparse files small
 		s.server.start()
 	case "roll back":
 		s.server.kill()
@@ -247,7 +248,7 @@ func (s *loginStory) serverStep(step string) {
 
 func (s *loginStory) devicePath() string { return fmt.Sprint("/devices/", s.device.Device) }
 
-// backend calls the server API, with a path below the user's.
+// backend calls the server API. path is relative to the user's URL.
 func (s *loginStory) backend(method, path, body string) linkedDevice {
 	s.t.Helper()
 	d, err := s.server.call(s.server.key, method, "/v1/server/users/"+s.user+path, body)
@@ -276,7 +277,7 @@ func (s *loginStory) tokenSource(context.Context) (string, error) {
 	return "", errors.New("the backend is down")
 }
 
-// proxy notes each use of the refresh token, and may answer it.
+// proxy records each use of the refresh token, and may respond in place of the server.
 func (s *loginStory) proxy(next http.RoundTripper) roundTripper {
 	return func(r *http.Request) (*http.Response, error) {
 		if r.URL.Path != "/v1/tokens" || r.ContentLength == 0 { // no other request for a token has a body here

@@ -174,7 +174,7 @@ func TestBotObeysItsOwnTimer(t *testing.T) {
 	})
 }
 
-// The cipher follows a name to its next owner's devices, so the server must refuse an encrypted reply too.
+// The cipher encrypts for the devices of a new account with the same user id, so the server must refuse an encrypted reply too.
 func TestEncryptedReplyMissesTheNextOwner(t *testing.T) {
 	t.Parallel()
 	n := newNode(t)

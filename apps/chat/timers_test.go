@@ -94,7 +94,7 @@ func TestTimerReachesALaterDevice(t *testing.T) {
 	}
 }
 
-// The blocker never gets a timer that is set during the block. The next message brings it, whoever has encrypted it.
+// A user does not receive a timer that the blocked peer sets. The next message brings the timer, whoever encrypted that message.
 func TestTimerThatWasSetDuringABlock(t *testing.T) {
 	url, _ := startNode(t)
 	for _, name := range []string{"plain", "sealed"} {

@@ -341,7 +341,7 @@ func TestLateHelloIsRetried(t *testing.T) {
 	}
 }
 
-// A range of payloads must be covered to both ends, and a receiver must notice a message of another size.
+// Payload sizes must reach both ends of their range, and a receiver must notice a message of the wrong size.
 func TestPayloadsCoverTheirRange(t *testing.T) {
 	e := &Engine{setup: Setup{Payload: 16}, filler: make([]byte, 19)}
 	sizes := map[int]int{}

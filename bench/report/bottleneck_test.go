@@ -20,7 +20,7 @@ func (p *Phase) delay(a, b int, ms float64) {
 	p.Nodes[a].RoundTripsMs[p.Nodes[b].Node], p.Nodes[b].RoundTripsMs[p.Nodes[a].Node] = ms, ms
 }
 
-// A starved resource makes others look busy too. The sentence must name the cause, and the one node that has it.
+// A starved resource makes other resources look busy too. The sentence must identify the real cause, and the affected node.
 func TestBottleneckIsTheCause(t *testing.T) {
 	for name, c := range map[string]struct {
 		starve func(*Phase)
@@ -55,7 +55,7 @@ func TestBottleneckIsTheCause(t *testing.T) {
 	}
 }
 
-// Far beyond its highest rate, a run exhausts the generator too. Below it, batched syncs fill the disk's time.
+// Far above its maximum throughput, a run exhausts the generator too. Below the maximum, batched syncs keep the disk busy.
 func TestBottleneckIsOfTheFirstRateThatFails(t *testing.T) {
 	var r Result
 	for _, step := range []struct{ rate, p99, disk, loop, generator float64 }{{100, 5, 1, 0.3, 0.1}, {400, 900, 1, 0.9, 1}, {200, 150, 1, 0.9, 0.5}} {
@@ -82,7 +82,8 @@ func TestBottleneckIsOfTheFirstRateThatFails(t *testing.T) {
 	}
 }
 
-// A node that uses little of its cores can still lack CPU. The sentence must say why, and the table must have its figures.
+// A node that uses little of its cores can still lack CPU. The sentence must say why, and the table must show that node's
+// metrics.
 func TestBottleneckExplainsAWaitForACore(t *testing.T) {
 	r := Result{Phases: []Phase{calmPhase()}}
 	p := &r.Phases[0]
@@ -103,7 +104,7 @@ func TestBottleneckExplainsAWaitForACore(t *testing.T) {
 	check("load generator itself, at 90% of its limit: it waited for CPU", "[load generator 0.1 2 0.9 10%")
 }
 
-// Without a search or --target-p99, a run tests no target. It must neither miss one nor name one.
+// Without a search or --target-p99, a run tests no target. It must neither fail a target nor mention one.
 func TestAnUntestedTargetIsNotClaimed(t *testing.T) {
 	for _, slow := range []func(*Phase){func(p *Phase) { p.delay(0, 1, 400) }, func(p *Phase) { p.Generators[0].RoundTripMs = 800 }} {
 		r, p := New("phones"), calmPhase()

@@ -12,7 +12,8 @@ import (
 	"github.com/rookery-im/rookery/bench/load/ledger"
 )
 
-// threeParts have 100 deliveries each, in 10 s. Two of the last part's are slow, which is 2% of that part and 0.7% of the run.
+// threeParts returns three parts with 100 deliveries each, in 10 s. Two deliveries of the last part are slow, which is 2% of that
+// part and 0.7% of the run.
 func threeParts(t *testing.T) (files []File) {
 	for i := 1; i <= 3; i++ {
 		h := latency.New()
@@ -46,7 +47,8 @@ func threeParts(t *testing.T) (files []File) {
 	return files
 }
 
-// No mean or maximum of the parts' percentiles gives those of the run, and the servers' CPU is for all parts' messages.
+// The run's percentiles are neither the mean nor the maximum of the parts' percentiles. The servers' CPU covers the messages of
+// all parts.
 func TestMergeIsExact(t *testing.T) {
 	files := threeParts(t)
 	files[1].Account(ledger.Tally{Sent: 100, Accepted: 100, Delivered: 99, Missing: 1})
@@ -66,7 +68,8 @@ func TestMergeIsExact(t *testing.T) {
 	}
 }
 
-// The charts and the figures of tasks are of all parts too. Part 1's samples are further apart, because it reads the servers.
+// The charts and the task metrics also cover all parts. Part 1's samples are further apart, because that part reads the servers'
+// metrics.
 func TestMergeLeavesOutNoPart(t *testing.T) {
 	files := threeParts(t)[:2]
 	a, b := files[0], files[1]
@@ -97,7 +100,7 @@ func TestMergeLeavesOutNoPart(t *testing.T) {
 	}
 }
 
-// A merge of the wrong files would give figures of a run that never was.
+// A merge of the wrong files would report results for a run that never happened.
 func TestMergeNamesTheWrongPart(t *testing.T) {
 	for want, spoil := range map[string]func(f []File){
 		"part 2/3 is repeated, in 2.json and 3.json\npart 3/3 is missing":             func(f []File) { f[2].Part.Index = 2 },
@@ -120,7 +123,7 @@ func TestMergeNamesTheWrongPart(t *testing.T) {
 	}
 }
 
-// Behind a long round trip no rate holds, and such a run must not pass.
+// With a long round trip, no rate meets the target, and such a run must not pass.
 func TestNoRateThatHoldsIsAMiss(t *testing.T) {
 	r := New("phones")
 	r.SetHighest(0, Phase{})

@@ -37,7 +37,7 @@ func TestPortsMustSuffice(t *testing.T) {
 	}
 }
 
-// A refusal names its cause, and the least limit of open files at which the run fits.
+// A refusal gives its cause, and the lowest open-file limit at which the run fits.
 func TestOneWorkerNamesTheLimit(t *testing.T) {
 	populate := func(users int, e Env) error {
 		e.Node = &target.Node{Endpoints: []endpoint.Endpoint{endpoint.Own("127.0.0.1:80", false)}}
@@ -58,7 +58,7 @@ func TestOneWorkerNamesTheLimit(t *testing.T) {
 	}
 }
 
-// --mix gives shares of deliveries, so a kind with larger groups gets fewer messages.
+// --mix sets shares of deliveries, so a chat type with larger groups gets fewer messages.
 func TestMixIsOfDeliveries(t *testing.T) {
 	w := phoneWorld{visits: func(float64) float64 { return 0 }, kinds: []chatKind{{reach: 1}, {size: 8, reach: 7}, {size: 201, reach: 200, flows: load.Span{To: 1}}}}
 	if err := w.mix.Set("direct=60, group201=40%"); err != nil {

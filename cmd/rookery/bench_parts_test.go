@@ -28,7 +28,7 @@ func readBenchResult(t *testing.T, path string) *report.Result {
 	return r
 }
 
-// Two generators with a user's own traffic make one result, which plan accepts. Neither merge nor plan accepts less than all parts.
+// Two generators with custom traffic produce one result, which plan accepts. Both merge and plan refuse an incomplete set of parts.
 func TestBenchInParts(t *testing.T) {
 	t.Parallel()
 	if testing.Short() || !poll.Supported {

@@ -11,7 +11,7 @@ import (
 	"github.com/rookery-im/rookery/node/settings"
 )
 
-// The lower of a container's limit and the machine's memory counts. It lowers only what the operator has left open.
+// The lower of a container's limit and the machine's memory applies. It lowers only the settings that the operator has not set.
 func TestFollowMemoryLimit(t *testing.T) {
 	const before = 1 << 40
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(before))

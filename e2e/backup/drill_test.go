@@ -18,7 +18,7 @@ import (
 // A test copy must not tell the real receivers what happens in it, or repeat what they wait for.
 func TestRestoreDrill(t *testing.T) {
 	t.Parallel()
-	receiver, secret := harness.NewEventReceiver(t, 0), harness.EventSecretFile(t) // it refuses, so that the jobs wait
+	receiver, secret := harness.NewEventReceiver(t, 0), harness.EventSecretFile(t) // the receiver refuses requests, so that the jobs stay queued
 	url, flags := receiver.Flags[3], []string{"--shards", "2", "--webhook-secret-file", secret, "--push-allow-networks", "127.0.0.1"}
 	s := harness.StartServer(t, flags...)
 	s.Set("webhook-url", url+"/?key=hush")

@@ -104,7 +104,7 @@ func TestExamplesUnderFaults(t *testing.T) {
 	settle("their own crash")
 
 	c.AwaitReplicated()
-	c.Nodes[0].Stop() // it stays away, so only the alternates of goAway lead on
+	c.Nodes[0].Stop() // the node stays down, so the clients can only use the alternates of goAway
 	write(5)
 	settle("the shutdown of their node")
 

@@ -121,7 +121,7 @@ func TestExamplesWithoutRegistration(t *testing.T) {
 	bob.shows("connected as device 1")
 }
 
-// After a return to a snapshot, the server can refuse the stored seq. Both examples then forget it.
+// After a rollback to a snapshot, the server can refuse the stored seq. Both examples then discard that seq.
 func TestExamplesForgetARefusedSeq(t *testing.T) {
 	t.Parallel()
 	requireWebsockets(t)

@@ -159,7 +159,7 @@ func TestFramesByREST(t *testing.T) {
 	t.Parallel()
 	c := &harness.Cluster{T: t}
 	tokens := c.Add().People(1, "alice", "bob", "carol")
-	second := c.Add() // it leads no shard, so everything crosses to the first node
+	second := c.Add() // this node leads no shard, so all traffic goes to the first node
 	alice, bob, carol := second.Client(tokens["alice/1"]), second.Client(tokens["bob/1"]), second.Client(tokens["carol/1"])
 	post := func(from *harness.REST, path, body string, out any) {
 		t.Helper()
@@ -233,7 +233,7 @@ func silentWebSocket(c *harness.Caller, t *testing.T) net.Conn {
 	return beginRequest(c, t, "GET /v1/ws HTTP/1.1\r\nHost: x\r\n"+strings.Join(harness.HandshakeHeaders, "\r\n")+"\r\n\r\n", "HTTP/1.1 101")
 }
 
-// beginRequest says something on a connection of its own and wants an answer.
+// beginRequest sends text on a dedicated connection, and expects a response.
 func beginRequest(c *harness.Caller, t *testing.T, text, want string) net.Conn {
 	t.Helper()
 	conn := c.Dial(t)

@@ -66,7 +66,7 @@ func (g cpuGroup) write(file, value string) {
 	}
 }
 
-// limit sets a quota of so many microseconds in each 100 ms, or none for 0.
+// limit sets a quota of the given microseconds per 100 ms, or no quota for 0.
 func (g cpuGroup) limit(micros int) {
 	file, value := "cpu.max", "max"
 	if g.v1 {
@@ -195,7 +195,7 @@ func TestClusterBenchInParts(t *testing.T) {
 	})
 }
 
-// Each resource is starved in turn, and the result names it.
+// Each resource is starved in turn, and the result identifies that resource.
 func TestClusterBenchNamesTheBottleneck(t *testing.T) {
 	l := newBenchLab(t)
 	const light = "phones --users 60 --offline 0 --history 0 --chats direct --warm 1s --during 4s --search=false --rate "
@@ -225,7 +225,7 @@ func TestClusterBenchNamesTheBottleneck(t *testing.T) {
 	expect(light+"600", "generator", "load generator")
 	l.generators.limit(0)
 
-	// A closed loop fills the only event loop of a node, unless other programs leave that loop no core of its own.
+	// A closed loop saturates a node's only event loop, unless other programs leave that event loop less than a full core.
 	r := l.bench(t, 4, filepath.Join(t.TempDir(), "result.json"), "pairs --self --serve-flag --shards=4 --users 200 --windows 8 --open 0 --checkpoints 0 --warm 1s --during 3s --disk-probe 0")
 	lacksCore := r.Bottleneck.Resource == "cpu" && r.Phases[0].OtherCores > 0.3
 	if t.Log(r.Bottleneck.Sentence); !r.Bottleneck.NearLimit || r.Bottleneck.Resource != "loop" && !lacksCore {

@@ -67,7 +67,7 @@ func TestClusterShutsOutARemovedDataNode(t *testing.T) {
 	}
 	(&traffic.Director{T: t}).AwaitEnd(removed, 0, "permanently removed")
 	absent.Restart()
-	gateway.Restart() // it is no member, and is known by the key from its last run
+	gateway.Restart() // the gateway is not a member, and is known by the key from its last run
 	gateway.Client(people["alice/1"]).Send(t, "bob", "hello")
 	gateway.Stop()
 	c.Nodes = append(c.Nodes, successor)

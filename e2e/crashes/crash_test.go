@@ -58,15 +58,14 @@ func crashes(t *testing.T, loops string) {
 	d.ReportClaims()
 }
 
-// crashRound gives every phone something to say, kills the server at a moment
-// chosen by the seed, and starts it again.
+// crashRound makes every phone send, kills the server at a moment chosen by the seed, and restarts the server.
 func crashRound(d *traffic.Director, round int) {
 	d.T.Helper()
 	// Some lives write checkpoints all the time, some never come to it: then
 	// all of it is replayed from the log.
 	writes, erasing := writesCheckpoints(d), erases(d)
 	d.Server.Extra = []string{"--checkpoint-every", []string{"50ms", "400ms", "10m"}[d.RNG.IntN(3)], "--hibernate-after", "10ms"}
-	if d.RNG.IntN(3) == 0 { // some lives refuse sends for a while
+	if d.RNG.IntN(3) == 0 { // some runs refuse sends for a while
 		d.Server.Extra = append(d.Server.Extra, "--rate-sends", "30/5")
 	}
 	sometimesErase(d, round)
@@ -80,19 +79,19 @@ func crashRound(d *traffic.Director, round int) {
 		p.More(2 + d.RNG.IntN(8))
 	}
 	switch round % 8 {
-	case 3: // while they come back
+	case 3: // while the phones reconnect
 		welcomes := d.Count.Welcomes.Load()
 		d.Server.Kill()
 		d.Server.Start()
 		d.Await("welcomes", &d.Count.Welcomes, welcomes+1+d.RNG.Int64N(int64(len(d.Phones))))
-	case 5: // while it delivers
+	case 5: // while the server delivers
 		d.Await("delivers", &d.Count.Delivers, d.Count.Delivers.Load()+1+d.RNG.Int64N(int64(2*total)))
-	case 7: // while it starts, and again
+	case 7: // while the server starts, and again
 		d.Server.Kill()
 		d.Server.Start()
 		moment := time.NewTimer(time.Duration(d.RNG.IntN(250)) * time.Millisecond)
 		<-moment.C
-	default: // while it accepts
+	default: // while the server accepts sends
 		d.Await("sents", &d.Count.Sents, sents+1+d.RNG.Int64N(int64(total*3/4)))
 		if writes && d.RNG.IntN(4) == 0 {
 			awaitCheckpoint(d)

@@ -11,8 +11,8 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/harness"
 )
 
-// On a full disk a shard could not delete the events that it delivers, so the receiver's return would not help.
-// The node refuses messages before that, and needs no operator afterwards.
+// On a full disk, a shard could not delete the events that it delivers, so the receiver's recovery would not help. The node
+// refuses messages before the disk fills, and recovers without an operator.
 func TestDeadWebhookReceiverDoesNotFillTheDisk(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

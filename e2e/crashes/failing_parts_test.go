@@ -74,7 +74,7 @@ func TestNothingWaitsForASilentMediaDisk(t *testing.T) {
 	id, resumable := alice.Upload("type=image", "image/jpeg", photo).ID, alice.CreateUpload(10)
 
 	repair := hangMount(t, filepath.Join(s.DataDir(), "media"))
-	alice.Refused(503, "try again", "GET", "/v1/media/"+id, "") // it is under way before the node knows
+	alice.Refused(503, "try again", "GET", "/v1/media/"+id, "") // the request starts before the node notices the failure
 	alice.Refused(503, "media disk is not responding", "POST", "/v1/media?type=document", "text", "Content-Type: text/plain")
 	alice.Refused(503, "media disk is not responding", "PATCH", resumable, "text", harness.TusAt(0)...)
 	s.AwaitStatus("Check the disk of media/")

@@ -19,13 +19,13 @@ import (
 	"github.com/rookery-im/rookery/internal/testing/seedtest"
 )
 
-// settledWithin is the promise of docs/guarantees.md, and settledFor how long the test then watches.
+// settledWithin is the limit that docs/guarantees.md guarantees. settledFor is how long the test keeps watching after that.
 const settledWithin, settledFor = 30 * time.Second, 20 * time.Second
 
-// patient is the first of three nodes, with everything that can make it sick.
+// patient is the first of three nodes, with the means to inject each fault that makes a node sick.
 type patient struct {
 	*harness.Server
-	disk   *harness.FaultDisk // nil unless the story needs it
+	disk   *harness.FaultDisk // nil unless the scenario needs a faulty disk
 	impair func(harness.Impairment)
 }
 
@@ -37,7 +37,7 @@ func impaired(i harness.Impairment) func(context.Context, patient) {
 	}
 }
 
-// alternate calls off and on in turns until the context ends, and ends with on.
+// alternate calls off and on alternately until the context ends. Its last call is to on.
 func alternate(ctx context.Context, offFor, onFor time.Duration, off, on func()) {
 	for ctx.Err() == nil {
 		off()
@@ -73,8 +73,8 @@ func slowSyncs(ctx context.Context, p patient) {
 	<-ctx.Done()
 }
 
-// The simulation only models TCP, disks and processors. Here one node of three, with TLS and default
-// settings, half works with real ones, while clients send through the other two.
+// The simulation only models TCP, disks and processors; this test uses real ones. One node of three, with TLS and default
+// settings, is degraded while clients send through the other two nodes.
 func TestClusterSickNode(t *testing.T) {
 	if !harness.Torture {
 		t.Skip("each story takes two minutes; set ROOKERY_TORTURE=1")
@@ -134,7 +134,7 @@ func TestClusterSickNode(t *testing.T) {
 	}
 }
 
-// Real round trips of 150 ms and a storm of logins on one node must not look like a sickness.
+// Real round trips of 150 ms and a storm of logins on one node must not make that node count as sick.
 func TestClusterFarAndBusyIsNotSick(t *testing.T) {
 	if !harness.Torture {
 		t.Skip("it takes a minute; set ROOKERY_TORTURE=1")
@@ -222,7 +222,7 @@ type send struct {
 	accepted bool
 }
 
-// startSenders has four clients on each of the nodes write to users of all shards, until the test ends.
+// startSenders starts four clients on each node, which send to users of all shards until the test ends.
 func startSenders(c *harness.Cluster, nodes []*harness.Server) *senders {
 	all, users := &senders{}, traffic.CastEverywhere(c).Users
 	var running sync.WaitGroup

@@ -164,7 +164,7 @@ func halfRequest(s *harness.Server, text string) string {
 	}
 	defer conn.Close()
 	_, err = io.WriteString(conn, text)
-	if !strings.Contains(text, "10000000000") { // that one must be answered without waiting for a body
+	if !strings.Contains(text, "10000000000") { // that request must be answered without waiting for a body
 		err = errors.Join(err, conn.(*net.TCPConn).CloseWrite())
 	}
 	if err = errors.Join(err, conn.SetDeadline(time.Now().Add(10*time.Second))); err != nil {

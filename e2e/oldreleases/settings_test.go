@@ -11,7 +11,7 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/harness"
 )
 
-// An upgrade changes no value but a default. Release 0.5 has passed on every setting, and 0.4 none.
+// An upgrade changes only default values. Release 0.5 propagated every setting, and 0.4 propagated none.
 func TestAnUpgradeKeepsTheSettings(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]struct{ registration, source, timeToLive string }{

@@ -23,7 +23,7 @@ const (
 	newcomerStops           // while it replaces a dead node
 	drains                  // nodes drain, while others crash, join and go
 	repairDuringDrain       // a node dies during a long drain
-	sickNode                // a node half works, or all are slow alike
+	sickNode                // one node is degraded, or all nodes are equally slow
 )
 
 // plan draws the faults of the run: what, when, and for how long. The script is

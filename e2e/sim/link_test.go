@@ -121,7 +121,7 @@ func (w *world) planBrokenLink() {
 		w.expectBrokenLinks(nil)
 	})
 
-	// If a's other link breaks next, a is sick. Once its first link is trusted again, b leads, and serves a's clients too.
+	// If a's other link breaks next, a is sick. Once a's first link is trusted again, b leads, and serves a's clients too.
 	if amongThree := w.shape.gateway == 4 && max(a.number, b.number) <= 3; amongThree {
 		c, from := w.nodes[6-a.number-b.number], start+healsAt+6*second
 		lasts := route.TrustedAfter.Microseconds() + 5*second

@@ -48,7 +48,7 @@ type node struct {
 	kept    []byte // the view of the cluster
 	skew    int64  // milliseconds that its wall clock is ahead
 	slow    micros
-	cpuWait micros // what its process measures while it is starved
+	cpuWait micros // the wait that the node's process measures while it is starved
 	// ahead: rows on the disk may be ahead of the log up to this index, per
 	// shard, because a checkpoint that was not recorded wrote some.
 	ahead map[uint32]uint64
@@ -75,7 +75,7 @@ type node struct {
 	raft, host  micros // next ticks
 	sweep       micros
 	moves       micros
-	syncBegan   micros // of the sync that is about to end; see diskClock
+	syncBegan   micros // start of the sync that is about to finish; see diskClock
 	lately      lately
 	drain       *drain                // nil unless it drains
 	rebalancer  *rebalance.Rebalancer // only in runs with drains
@@ -219,8 +219,8 @@ func (n *node) offload(work shard.Work, run func()) {
 	})
 }
 
-// diskClock is the clock of the node's Raft groups. A simulated sync does all its work at its end,
-// so its first look at the clock gets the time at which it began.
+// diskClock is the clock of the node's Raft groups. A simulated sync does all its work when it finishes, so the sync's first
+// reading of the clock returns its start time.
 func (n *node) diskClock() time.Time {
 	now := n.world.mono()
 	if n.syncBegan != 0 {

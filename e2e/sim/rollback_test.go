@@ -16,9 +16,9 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// All nodes return together to a snapshot of their disks, twice to the same one. A device with a cursor from
-// before gets every later message, and no token of an undone account or device opens its successor.
-// That also holds for the second owner of a name, and after a start with the clocks ahead.
+// All nodes are rolled back together to a disk snapshot, twice to the same snapshot. A device with a cursor from before the
+// rollback receives every later message. No token of a rolled-back account or device gives access to its successor. The same
+// applies to a second account with the same user id, and after a start with the clocks ahead.
 func TestReturnToASnapshot(t *testing.T) {
 	for name, before := range map[string]func(*rollback){
 		"plain": (*rollback).talk, "second owner": (*rollback).replaceBob, "clock ahead": (*rollback).startAhead,
@@ -71,7 +71,7 @@ func (r *rollback) run(beforeSnapshot func(*rollback)) {
 	}
 }
 
-// replaceBob gives the name to its next owner, after a start has lifted the first one's seqs.
+// replaceBob gives the user id to a new account, after a start has raised the first account's seqs.
 func (r *rollback) replaceBob() {
 	r.after(30*second, func() {})
 	r.until(30*second, nil)

@@ -14,23 +14,23 @@ import (
 	wirepb "github.com/rookery-im/rookery/proto/rookery/wire/v1"
 )
 
-// The story of a sickness, from its beginning.
+// The timeline of a fault, measured from its start.
 const (
 	settledWithin = 30 * second
 	sickFor       = 60 * second
-	staysAwayFor  = 15 * second // after its end; the last symptom may have come earlier
+	staysAwayFor  = 15 * second // after the fault ends; the last symptom may have come earlier
 	backWithin    = 45 * second
 	// promptSend is the longest that a send through a healthy node may take once leadership has settled.
 	promptSend = 500 * millisecond
 )
 
-// sickness is one way in which a node half works.
+// sickness is one way in which a node is degraded.
 type sickness struct {
 	name   string
 	cause  route.Cause // NONE if the symptoms fit several
 	begin  func(w *world, n *node, peers []*node)
-	toOne  bool // it concerns the link with one peer
-	twoOf5 bool // it strikes two nodes
+	toOne  bool // the fault affects the link with one peer
+	twoOf5 bool // the fault affects two nodes
 }
 
 // directions calls f for the chosen directions of the links with the peers.
@@ -57,7 +57,7 @@ func delays(by micros, in, out bool) func(*world, *node, []*node) {
 	}
 }
 
-// alternate calls off and on in turns while the sickness lasts, and ends with on.
+// alternate calls off and on alternately while the fault lasts. Its last call is to on.
 func (w *world) alternate(offFor, onFor micros, off, on func()) {
 	for at := w.now; at+offFor < w.ward.began+sickFor; at += offFor + onFor {
 		w.at(at, off)
@@ -119,7 +119,7 @@ type ward struct {
 	world   *world
 	story   sickness
 	sick    []*node
-	healthy bool // the story strikes all nodes alike, so none is sick
+	healthy bool // the fault affects all nodes equally, so no node is sick
 	began   micros
 
 	open      map[string]micros // when each unanswered message was last sent
@@ -166,7 +166,7 @@ func (d *ward) see(e history.Event) {
 	}
 }
 
-// watch looks at the leaders and the verdicts ten times a second.
+// watch checks the leaders and the verdicts ten times per second.
 func (d *ward) watch(elections int) {
 	w := d.world
 	since := w.now - d.began
@@ -199,7 +199,8 @@ func (d *ward) expectNoSickLeader() {
 	}
 }
 
-// expectNamed checks that every healthy node names the sick ones and no other. For one link, its healthy end must.
+// expectNamed checks that every healthy node reports exactly the sick nodes. If only one link is faulty, the node at its healthy
+// end must report the sick node.
 func (d *ward) expectNamed(peer *node) {
 	w := d.world
 	for _, n := range w.nodes[1:] {
@@ -296,7 +297,7 @@ func runSickness(t *testing.T, seed uint64, nodes int, story sickness, healthy b
 		s.nodes, s.shards, s.users = nodes, 5, 3
 		s.mailbox, s.deliveries = limits.MailboxEntries, limits.GroupDeliveries
 		if story.twoOf5 {
-			s.shards = 1 // or some group would have both
+			s.shards = 1 // otherwise some group would contain both nodes
 		}
 	})
 	d := &ward{world: w, story: story, healthy: healthy, open: map[string]micros{}}
@@ -308,7 +309,8 @@ func runSickness(t *testing.T, seed uint64, nodes int, story sickness, healthy b
 	t.Logf("seed %d, %d nodes, %s: last disturbance after %d ms, %d changes of leader, then %d sends", seed, nodes, story.name, d.disturbed/millisecond, d.elections, d.sends)
 }
 
-// A node that half works must not be worse than a dead one. Seeds in a row take the stories in turn, on three nodes and on five.
+// A degraded node must not do more harm than a dead node. Consecutive seeds cycle through the scenarios, on three nodes and on
+// five.
 func TestSickNode(t *testing.T) {
 	stories := sicknesses()
 	count := max(2, seedCount(t)/4)

@@ -10,12 +10,12 @@ import (
 // later ones until a retransmission gets through, and each retransmission waits twice as long.
 type stream struct {
 	loss       int    // percent
-	ends       micros // from then on, no packet is lost
-	stalled    micros // until then
+	ends       micros // no packet is lost after this time
+	stalled    micros // the stream is stalled until this time
 	sent, lost uint32 // since the last sample
 }
 
-// The timeout before a retransmission. Beyond the longest, cluster/peer dials again.
+// The timeouts before a retransmission. After the longest timeout, cluster/peer dials again.
 const firstRetransmission, lastRetransmission = 200 * millisecond, 3200 * millisecond
 
 // retransmissions returns how long a message that is written now waits for lost packets.
@@ -25,7 +25,7 @@ func (n *network) retransmissions(from, to int) micros {
 		return 0
 	}
 	if w.now < s.stalled {
-		return s.stalled - w.now // it shares the packet that ends the stall
+		return s.stalled - w.now // the message shares the packet that ends the stall
 	}
 	drops := func(s *stream) bool { return s != nil && w.random.IntN(100) < s.loss }
 	s.sent++

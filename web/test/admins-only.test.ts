@@ -46,7 +46,7 @@ test("where only admins may write, a member votes and deletes its own message", 
   });
 
   await t.test("a removal does not overtake the admin's earlier message", async () => {
-    await ben.queue(group, "goodbye"); // it waits for a new sender key, because the members have changed
+    await ben.queue(group, "goodbye"); // the message waits for a new sender key, because the members have changed
     await ben.groups.remove(group, "ann");
     await ann.page.getByText("You are not a member of this group.").waitFor();
     await ann.message("goodbye").waitFor();

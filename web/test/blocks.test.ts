@@ -1,4 +1,4 @@
-// A block ends all contact, also what has begun before it.
+// A block ends all contact, including contact that began before the block.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,4 @@
-// A server with default settings takes new people by invitation. The tests build on each other.
+// A server with default settings registers new users by invitation. The tests build on each other.
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";

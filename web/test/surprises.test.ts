@@ -1,4 +1,5 @@
-// Ordinary actions that must not lose, leak or mislead. Ann has a desktop, and later a phone. The others are programs.
+// Ordinary actions that must not lose data, leak data or mislead. Ann has a desktop, and later a phone. The other users are
+// programs.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

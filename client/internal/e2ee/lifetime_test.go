@@ -7,7 +7,7 @@ import (
 	"github.com/google/uuid"
 )
 
-// The server must not be able to give an encrypted message a lifetime, or to make an honest one end older messages.
+// The server must not be able to give an encrypted message a lifetime, or to use an honest lifetime to delete older messages.
 func TestOnlyTheSenderStatesALifetime(t *testing.T) {
 	w := newWorld(t)
 	alice, bob := w.link("alice"), w.link("bob")

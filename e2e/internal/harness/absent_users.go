@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// AbsentUsers have two devices each, and messages that wait for them.
+// AbsentUsers are offline users with two devices each, and with queued messages.
 type AbsentUsers struct {
 	T      *testing.T
 	Tokens map[string]string
@@ -28,7 +28,7 @@ func NewAbsentUsers(s *Server) *AbsentUsers {
 	return a
 }
 
-// Send gives each a message through a node, and checks its date.
+// Send sends each user a message through a node, and checks the message's time.
 func (a *AbsentUsers) Send(through *Server) {
 	a.T.Helper()
 	alice := through.GroupDevice(a.T, a.Tokens["alice/1"])
@@ -58,7 +58,7 @@ func (a *AbsentUsers) ExpectNothingLost(through *Server) {
 	}
 }
 
-// ExpectTTLByTheClock checks that a short ttl ends a direct message, its sender's copy and a group's message.
+// ExpectTTLByTheClock checks that a short ttl expires a direct message, its sender's copy and a group message.
 func (a *AbsentUsers) ExpectTTLByTheClock(through *Server) {
 	a.T.Helper()
 	alice := through.GroupDevice(a.T, a.Tokens["alice/1"])

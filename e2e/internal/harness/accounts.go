@@ -40,7 +40,7 @@ func (a Accounts) Add(users ...string) {
 	}
 }
 
-// Gets expects a refusal with a reason, or success if that is empty.
+// Gets expects a refusal with the given reason, or success if reason is empty.
 func (a Accounts) Gets(reason, user, call, body string) map[string]any {
 	a.T.Helper()
 	status, out := a.Try(a.T, a.Client(), strings.Replace(call, " ", " /v1", 1), a.Tokens[user], body)

@@ -25,7 +25,7 @@ func (s *Server) Backend(t *testing.T, key string) Backend {
 	return Backend{t, c}
 }
 
-// Call repeats a request while it is unavailable, and then demands the status.
+// Call retries a request while the server is unavailable, and then requires the given status.
 func (b Backend) Call(want int, call, body string, headers ...string) (out map[string]any) {
 	b.T.Helper()
 	method, path, _ := strings.Cut(call, " ")

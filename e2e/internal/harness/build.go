@@ -62,8 +62,8 @@ func NodeProject(t *testing.T, folder string) string {
 	return Path(folder)
 }
 
-// runLocked runs a command in the root of the repository, and returns its output. It holds a lock on the
-// Makefile, so that of the subjects that run together one builds a target, and the others find it up to date.
+// runLocked runs a command in the root of the repository, and returns its output. It holds a lock on the Makefile, so that only
+// one of the concurrent test packages builds a target. The other packages then find the target up to date.
 func runLocked(command ...string) (string, error) {
 	var stderr bytes.Buffer
 	cmd := exec.Command("flock", append([]string{"--close", "Makefile"}, command...)...)

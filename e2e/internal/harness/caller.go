@@ -21,27 +21,27 @@ func (c *Caller) CreateGroup(t *testing.T, token, body string) string {
 	return id
 }
 
-// Caller makes REST calls with any token, and has its witness check each exchange.
+// Caller makes REST calls with any token. Its witness checks each exchange against docs/openapi.yaml.
 type Caller struct {
 	T       *testing.T
 	Witness *openapitest.Witness
 	Server  *Server
 }
 
-// NewCaller returns a caller of s with a witness of its own.
+// NewCaller returns a caller of s with a dedicated witness.
 func NewCaller(t *testing.T, s *Server) *Caller {
 	t.Helper()
 	return &Caller{T: t, Witness: NewWitness(t), Server: s}
 }
 
-// Client returns an HTTP client whose exchanges are witnessed. Each has connections of its own.
+// Client returns an HTTP client whose exchanges the witness checks. Each client has its own connections.
 func (c *Caller) Client() *http.Client {
 	transport := &http.Transport{MaxIdleConnsPerHost: 64}
 	c.T.Cleanup(transport.CloseIdleConnections)
 	return &http.Client{Transport: c.Witness.Through(transport)}
 }
 
-// Ask makes a request and wants the status; headers are "Name: value".
+// Ask makes a request and requires the given status; headers are "Name: value".
 func (c *Caller) Ask(t *testing.T, want int, call, token, body string, headers ...string) map[string]any {
 	t.Helper()
 	status, out := c.Try(t, c.Client(), call, token, body, headers...)

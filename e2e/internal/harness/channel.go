@@ -14,7 +14,7 @@ import (
 	"github.com/coder/websocket"
 )
 
-// ChannelReader subscribes to one channel by WebSocket. It fails the test on a gap or a double.
+// ChannelReader subscribes to one channel by WebSocket. It fails the test on a gap or a duplicate.
 type ChannelReader struct {
 	T            *testing.T
 	Token, Group string

@@ -37,8 +37,8 @@ func Masked(screen string) string {
 // ShellQuote quotes an argument for a shell.
 func ShellQuote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
 
-// ChatCommand is a shell command that ends as a shell would see it: with the
-// exit code, and the terminal's modes as the chat left them.
+// ChatCommand returns a shell command that runs the chat, and then prints the exit code and the terminal modes that the chat left
+// behind.
 func ChatCommand(t *testing.T, s *Server, state string, more ...string) string {
 	args := append([]string{Binary(), "chat", "--server", s.Address, "--state", state}, more...)
 	for i := range args {
@@ -47,7 +47,7 @@ func ChatCommand(t *testing.T, s *Server, state string, more ...string) string {
 	return strings.Join(args, " ") + `; code=$?; echo; echo "left with $code," $(stty -a | grep -o -e '-\?icanon' -e '-\?echo '); exec cat`
 }
 
-// FileHolds says whether any file below dir has the text in it.
+// FileHolds checks whether any file below dir contains the text.
 func FileHolds(t *testing.T, dir, text string) error {
 	t.Helper()
 	found := ErrNotYet
@@ -67,8 +67,7 @@ func FileHolds(t *testing.T, dir, text string) error {
 	return found
 }
 
-// ChatLines runs a chat by lines on these lines of input, and gives what it
-// printed, times masked, and its exit code.
+// ChatLines runs a chat in line mode on this input. It returns the output, with times masked, and the exit code.
 func ChatLines(t *testing.T, s *Server, state, user, password, input string, more ...string) (string, string, int) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), Binary(), append([]string{"chat", "--server", s.Address, "--state", state, "--user", user}, more...)...)

@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// Cluster is several nodes of the real binary on loopback, each with a data
-// directory of its own. The first made the cluster, the others joined it.
+// Cluster is several nodes of the real binary on loopback, each with its own data directory. The first node created the cluster,
+// and the other nodes joined it.
 type Cluster struct {
 	T     *testing.T
 	Nodes []*Server
@@ -53,8 +53,8 @@ func (c *Cluster) Add(more ...string) *Server {
 	return s
 }
 
-// AwaitReplicated waits until a running node reports that every shard is fully replicated.
-// A join copies dozens of shards, so the timeout starts again whenever one more is in place.
+// AwaitReplicated waits until a running node reports that every shard is fully replicated. A join copies dozens of shards, so the
+// timeout restarts whenever another shard is in place.
 func (c *Cluster) AwaitReplicated() time.Duration {
 	c.T.Helper()
 	began := time.Now()
@@ -113,7 +113,7 @@ func WithFolderOf(t *testing.T, removed, seed, victim *Server) *Server {
 	return s
 }
 
-// ExpectShutOut starts such a node, which the members must refuse.
+// ExpectShutOut starts a node from WithFolderOf, which the members must refuse.
 func (s *Server) ExpectShutOut() {
 	s.T.Helper()
 	// With its victim's address it would stop by itself, as a clone does.

@@ -23,7 +23,7 @@ func ExpectWaiting(t *testing.T, token, id string, from ...string) {
 	})
 }
 
-// SendToBob leaves a message waiting, and returns bob's token and the message's id.
+// SendToBob queues a message for bob, and returns bob's token and the message's id.
 func SendToBob(s *Server, tokens map[string]string) (token, id string) {
 	id = NewID()
 	Eventually(s.T, "a message is sent", func() error {
@@ -35,7 +35,7 @@ func SendToBob(s *Server, tokens map[string]string) (token, id string) {
 	return tokens["bob/1"], id
 }
 
-// CursorDevice keeps only its cursor across servers, as the protocol asks. It hides no repeat of a direct message.
+// CursorDevice keeps only its cursor across servers, as the protocol requires. It does not deduplicate direct messages.
 type CursorDevice struct{ *GroupDevice }
 
 // MoveTo connects with the device's cursor, and waits for the backlog.

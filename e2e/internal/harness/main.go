@@ -33,8 +33,8 @@ func Main(m *testing.M) {
 	m.Run()
 }
 
-// disableResultCache keeps `go test` from answering "(cached)", because it cannot know that the tests depend on
-// the server's source. It caches a result only if the test binary has logged which files it has read.
+// disableResultCache prevents `go test` from reporting "(cached)", because go test cannot know that the tests depend on the
+// server's source. Go caches a result only if the test binary has logged which files it read.
 func disableResultCache() error { return flag.Set("test.testlogfile", "") }
 
 // prepareNodes sets the environment that nodes inherit. They get one loop on any machine, unless a test or

@@ -16,8 +16,8 @@ import (
 
 // Impairment is what happens to the packets of one host.
 type Impairment struct {
-	RoundTrip       time.Duration // is added to that of each of its links
-	LossIn, LossOut int           // percent of the packets to it, and of those from it
+	RoundTrip       time.Duration // added to the round-trip time of each of the host's links
+	LossIn, LossOut int           // percentage of the packets to the host, and from the host
 }
 
 // MoveAway delays all packets to and from one host.

@@ -60,9 +60,8 @@ func (p *Probe) read(ctx context.Context) ([]Frame, error) {
 	return ParseFrames(string(data))
 }
 
-// RefusedUntilClosed sends, one message after each answer and ten a second at
-// most, until the node closes the connection. None may be accepted. It returns
-// how long the first answer took, and how the connection was closed.
+// RefusedUntilClosed sends one message after each response, at most ten per second, until the node closes the connection. No
+// message may be accepted. It returns how long the first response took, and how the connection was closed.
 func (p *Probe) RefusedUntilClosed(ctx context.Context) (first time.Duration, code websocket.StatusCode) {
 	p.t.Helper()
 	pace := time.NewTicker(100 * time.Millisecond)

@@ -17,7 +17,7 @@ type Release string
 // FirstRelease has no feature levels, refresh tokens or groups.
 const FirstRelease Release = "0.1"
 
-// Releases returns all of them, oldest first.
+// Releases returns all releases, oldest first.
 func Releases(t *testing.T) (all []Release) {
 	t.Helper()
 	text, err := os.ReadFile(Path(".ci/releases.txt"))
@@ -98,8 +98,8 @@ func Running(program string) func(*exec.Cmd) error {
 	}
 }
 
-// OutdatedSDK takes a user whose keys it cannot get for one without keys, and sends plaintext.
+// OutdatedSDK treats a user whose keys it cannot fetch as a user without keys, and sends plaintext.
 const OutdatedSDK Release = "0.2"
 
-// OldestEncrypting has the oldest SDK whose encrypted sends the server takes.
+// OldestEncrypting has the oldest SDK whose encrypted sends the server accepts.
 const OldestEncrypting Release = "0.3"

@@ -31,7 +31,8 @@ type Server struct {
 	Process *exec.Cmd
 	Ended   chan struct{} // closed when process has ended
 
-	// DefaultRegistration omits `--registration open`, with which the server otherwise starts unless its flags name another mode.
+	// DefaultRegistration omits `--registration open`. By default the server starts with that flag, unless its own flags set
+	// another mode.
 	DefaultRegistration bool
 }
 
@@ -196,7 +197,7 @@ func (s *Server) Stop() {
 	}
 }
 
-// Restart starts it again and waits until it is ready.
+// Restart starts the server again and waits until it is ready.
 func (s *Server) Restart() {
 	s.T.Helper()
 	s.Start()
@@ -231,7 +232,7 @@ func (s *Server) showLog() {
 	}
 }
 
-// ReserveThatNearlyFills returns a disk-reserve of which the disk has more than one free, but not two.
+// ReserveThatNearlyFills returns a disk-reserve value such that the disk's free space is between one and two times the reserve.
 func ReserveThatNearlyFills(t *testing.T) string {
 	t.Helper()
 	const maxReserve = 1 << 40
@@ -269,7 +270,7 @@ func (s *Server) LogTail() string {
 	return text[max(0, strings.LastIndex(text, "==== start ")):]
 }
 
-// LeaseFolder begins the name of the folder that holds a cluster's lease on a shared place.
+// LeaseFolder is the name prefix of the directory that holds a cluster's lease on a shared storage location.
 const LeaseFolder = ".rookery-lease-"
 
 // Flag returns the argument that follows a flag of the server's command line.

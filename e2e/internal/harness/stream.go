@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Stream is a stream of events that a test reads as it comes.
+// Stream is a stream of events that a test reads as they arrive.
 type Stream struct {
 	t      *testing.T
 	Events chan Event

@@ -189,7 +189,7 @@ func (p *Pane) Enters(line string) {
 	p.Key("Enter")
 }
 
-// Answers waits until a question stands last on the screen, and answers it.
+// Answers waits until a question is the last text on the screen, and answers it.
 func (p *Pane) Answers(question, answer string) {
 	p.t.Helper()
 	p.Shows(question + `[^\n]*: *\n*\z`)

@@ -15,7 +15,7 @@ import (
 // PauseBeforeRetry waits before a retry.
 func PauseBeforeRetry() { <-time.NewTimer(30 * time.Millisecond).C }
 
-// EnvInt is a number of the environment, or its default.
+// EnvInt returns the integer in an environment variable, or the default.
 func EnvInt(t *testing.T, name string, normal int) int {
 	t.Helper()
 	text := os.Getenv(name)

@@ -20,7 +20,7 @@ import (
 // eventSecret signs the webhook requests of the tests.
 const eventSecret = "whsec_c2VjcmV0IGZvciB0aGUgZXZlbnRzIG9mIGEgdGVzdA=="
 
-// EventReceiver is a webhook-url that takes a limited number of requests, and refuses the rest.
+// EventReceiver is a webhook-url that accepts a limited number of requests, and refuses the rest.
 type EventReceiver struct {
 	t     *testing.T
 	Flags []string
@@ -30,7 +30,7 @@ type EventReceiver struct {
 	requests []EventRequest // also the refused ones
 }
 
-// EventRequest is one request that an EventReceiver has got.
+// EventRequest is one request that an EventReceiver has received.
 type EventRequest struct {
 	Headers map[string]string `json:"headers"`
 	Body    string            `json:"body"`
@@ -92,8 +92,7 @@ func (r *EventReceiver) Recorded() []EventRequest {
 	return slices.Clone(r.requests)
 }
 
-// Events returns the bodies that were taken, without repeats. All attempts at an event must
-// have one id and one body.
+// Events returns the accepted bodies, without duplicates. All attempts to deliver an event must have the same id and body.
 func (r *EventReceiver) Events() (bodies []string) {
 	bodyOf, idOf, taken := map[string]string{}, map[string]string{}, map[string]bool{}
 	for _, request := range r.Recorded() {

@@ -25,7 +25,7 @@ import (
 
 // Director kills and restarts the server under the phones.
 type Director struct {
-	// OnlyCrashes: every leader ends together with its connections.
+	// OnlyCrashes means that every leader fails together with its connections.
 	OnlyCrashes bool
 
 	T       *testing.T
@@ -42,7 +42,7 @@ type Director struct {
 	uploader *uploader // nil without media
 	claimers []*claimer
 
-	Checkpoints int // lives that were seen to write one
+	Checkpoints int // runs of the server that were seen to write a checkpoint
 
 	Count Counters
 	told  atomic.Int64
@@ -82,8 +82,8 @@ func (d *Director) link(user, name string) (me history.Device, token string) {
 	return me, login.Token
 }
 
-// CastListeners gives every user a device more, which has no WebSocket: one
-// listens to a stream of events, the next polls.
+// CastListeners gives every user an additional device without a WebSocket. These devices alternate between an event stream and
+// long polling.
 func (d *Director) CastListeners() {
 	for i, p := range slices.Clone(d.Phones) {
 		if p.Me.N != 1 {
@@ -120,7 +120,7 @@ func (d *Director) Post(path string, body any) []byte {
 	return answer
 }
 
-// Action starts the phones; what it returns stops them.
+// Action starts the phones, and returns a function that stops them.
 func (d *Director) Action() (stop func()) {
 	ctx, cancel := context.WithCancel(d.T.Context())
 	var running sync.WaitGroup
@@ -147,7 +147,7 @@ func (d *Director) Action() (stop func()) {
 	return stop
 }
 
-// Await waits until a counter has come to n.
+// Await waits until a counter reaches n.
 func (d *Director) Await(what string, counter *atomic.Int64, n int64) {
 	d.T.Helper()
 	harness.Eventually(d.T, fmt.Sprintf("%d %s", n, what), func() error {
@@ -158,8 +158,8 @@ func (d *Director) Await(what string, counter *atomic.Int64, n int64) {
 	})
 }
 
-// Settle waits until nothing is missing any more, as long as there is news: on a
-// busy machine it takes a listener long to catch up with what it has not acked.
+// Settle waits until nothing is missing, for as long as there is progress. On a busy machine, a listener takes a long time to
+// catch up with its unacked entries.
 func (d *Director) Settle() {
 	d.T.Helper()
 	for _, p := range d.Phones {
@@ -224,7 +224,7 @@ func (d *Director) missing() []error {
 	return d.Judged.CheckAtRest()
 }
 
-// Judge ends the test where a promise is broken.
+// Judge fails the test if a guarantee is violated.
 func (d *Director) Judge(when string) {
 	d.T.Helper()
 	d.sentence(when, d.broken())

@@ -19,7 +19,7 @@ import (
 // ErasuresDone is the metric that counts finished erasures.
 const ErasuresDone = `rookery_store_erasures_total{result="done"}`
 
-// Planting is users whose data has markers in it.
+// Planting is a set of users whose data contains markers.
 type Planting struct {
 	T                  *testing.T
 	phone, tablet, eve *harness.REST // phone and tablet are bob's
@@ -89,7 +89,7 @@ func (p *Planting) Remove() {
 	p.call(p.eve, "DELETE", "/v1/users/eve", fmt.Sprintf(`{"password":%q}`, harness.Password), nil)
 }
 
-// WantKept checks that the message which nobody has removed still waits.
+// WantKept checks that the message that nobody removed is still queued.
 func (p *Planting) WantKept() {
 	p.T.Helper()
 	p.seqOf(p.tablet, markerKept)

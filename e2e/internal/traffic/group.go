@@ -20,7 +20,7 @@ type GroupOwner struct {
 	// immutable
 	me      history.Device
 	group   string
-	nodes   []*harness.REST // of which each attempt takes one
+	nodes   []*harness.REST // each attempt uses one of these
 	others  []string
 	seen    *history.Recorder
 	problem func(format string, args ...any)

@@ -19,7 +19,7 @@ import (
 // phones', and are so many that their hourly allowances last for a whole campaign.
 type claimer struct {
 	// immutable
-	servers []*harness.Server // of which each call takes one
+	servers []*harness.Server // each call uses one of these
 	owners  []history.Device
 	askers  []history.Device
 	tokens  map[string]string

@@ -21,18 +21,17 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/harness"
 )
 
-// Counters are what the director of the crashes waits for.
+// Counters are the counts that a Director waits for.
 type Counters struct{ Welcomes, Sents, Delivers atomic.Int64 }
 
-// Phone is one device that talks until it is told to settle, through every
-// crash, and records what it does and learns. It follows docs/protocol.md:
-// an outbox, everything unanswered again in order after a reconnect or a
-// retryable error, hello.acked.
+// Phone is one device that keeps sending through every crash until it is told to settle, and records what it does and receives.
+// It follows docs/protocol.md: it has an outbox, resends unanswered messages in order after a reconnect or a retryable error, and
+// sets hello.acked.
 type Phone struct {
 	// immutable
 	Me      history.Device
 	token   string
-	URLs    []string // of which each connection takes one
+	URLs    []string // each connection uses one of these
 	peers   []string
 	seen    *history.Recorder
 	count   *Counters

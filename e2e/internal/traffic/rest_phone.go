@@ -25,9 +25,8 @@ const (
 	byPolls
 )
 
-// RESTPhone is a device without a WebSocket: it sends and acks by REST, one
-// request after the other, and listens by a stream of events or long polls. It
-// is held to the same promises as a phone.
+// RESTPhone is a device without a WebSocket. It sends and acks by REST, one request at a time, and receives through an event
+// stream or long polls. The same guarantees are checked as for a Phone.
 type RESTPhone struct {
 	// immutable
 	Me      history.Device

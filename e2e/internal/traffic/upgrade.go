@@ -52,7 +52,7 @@ func (u *Upgrade) Finalize(stop func()) {
 	u.expectEveryFeature()
 }
 
-// Upgrade is a cluster that began as a release, and its clients.
+// Upgrade is a cluster that started on an earlier release, and its clients.
 type Upgrade struct {
 	*Director
 	nodes   []*harness.Server
@@ -105,7 +105,7 @@ func StartUpgrade(t *testing.T, r harness.Release) *Upgrade {
 			newer = harness.OldestEncrypting.Program(t, "talker")
 		}
 		u.encrypted = startEncryptedChat(c, r.Program(t, "talker"), newer)
-		if r == harness.OutdatedSDK { // what it has sent still waits for Otto
+		if r == harness.OutdatedSDK { // the messages from that SDK are still queued for Otto
 			u.encrypted.olga.Update(newer)
 		}
 	}

@@ -426,7 +426,8 @@ test("a message leaves the store at the end of its ttl, also if the bot never go
   await Promise.all([client.close(), ended]);
 });
 
-// A bot of release 0.9 wrote the fixture against the scripted server. It had replied once to the message, and had not acked it.
+// A bot of release 0.9 wrote the fixture against the scripted server. The bot had replied once to the message, and had not acked
+// the message.
 test("a bot handles a message of its store once, although the server delivers it again", async (t) => {
   const [handled, store] = [[] as unknown[], memoryStore()];
   await store.write(JSON.parse(readFileSync(new URL("testdata/aside.json", import.meta.url), "utf8")) as Record<string, string>, true);
@@ -475,7 +476,7 @@ test("in an encrypted chat, only the author's encrypted timers and deletions app
   assert.deepEqual(await storedIds(store), []);
 });
 
-/** The queue is full of messages from so many users, in 64 groups. `hasRoom` reports whether it stores another user's message. */
+/** Fills a queue with messages from the given number of users, in 64 groups. `hasRoom` reports whether the queue stores another user's message. */
 async function fullQueue(users: number): Promise<{ queue: Queue; tasks: Task[]; hasRoom: () => Promise<boolean> }> {
   const queue = new Queue({ list: async () => [], write: async () => undefined }, new Log(false));
   const add = (user: string, conversation: string): Task => queue.add({ ...stored(newId(), { type: "text", text: "text" }, undefined, user), conversation }) ?? assert.fail();

@@ -285,7 +285,7 @@ test("the next open finishes the erasure of an unlinked device, and spares a los
   assert.deepEqual(await store.list("chats/"), []);
 });
 
-// This record is a fixture. Never write it again.
+// This record is a fixture. Never regenerate it.
 test("a device asks with its own token, and not with that of its source", async (t) => {
   const store = memoryStore();
   const login = `{"user":"ned","device":1,"token":"sourced","ownToken":"own","refreshToken":"rkr.bmVk.1.a","serverId":"a","savedAt":1}`;

@@ -1,4 +1,4 @@
-// The Go SDK must treat each file in the same way, and runs the same table. Its head explains the format.
+// The Go SDK must treat each file in the same way, and runs the same table. The table's header explains the format.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

@@ -1,4 +1,4 @@
-// The Go SDK must end a login in the same way, and runs the same table. Its head explains the format.
+// The Go SDK must handle a revoked login in the same way, and runs the same table. The table's header explains the format.
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
@@ -11,7 +11,7 @@ import { Client, memoryStore, RookeryError, type ClientOptions, type Credentials
 type Server = TestNode & { key: string };
 
 const { fetch } = globalThis;
-/** By refresh token: a function that notes its use, and may answer it. */
+/** For each refresh token, a function that records the token's use, and may respond in place of the server. */
 const proxies = new Map<unknown, () => Response | undefined>();
 
 async function startServer(t: TestContext, ...args: string[]): Promise<Server> {
@@ -40,7 +40,7 @@ async function run(t: TestContext, steps: string[], user: string, server: Server
   let client: Client | undefined;
   let restore: () => Promise<void>;
   let [source, proxyStatus, report] = ["", 0, ""];
-  // Since the last start. A failure is a call of the source that gave no valid token, or else an answer of the proxy.
+  // Counted since the last start. A failure is a source call without a valid token, or else a response from the proxy.
   let [asked, failures, isElsewhere] = [false, 0, false];
   t.after(() => client?.close());
 
@@ -50,7 +50,7 @@ async function run(t: TestContext, steps: string[], user: string, server: Server
   async function tokenSource(): Promise<string> {
     const token = source === "works" && (await newToken().catch(() => undefined));
     if (!token || isElsewhere) failures++;
-    if (failures > 1) return new Promise(() => undefined); // or this attempt could outlast the client, and count for the next one
+    if (failures > 1) return new Promise(() => undefined); // otherwise this attempt could outlast the client, and be counted for the next client
     if (token) return token;
     if (source === "babbles") return "Not Found";
     if (source === "repeats") return device.token;
@@ -132,7 +132,7 @@ async function run(t: TestContext, steps: string[], user: string, server: Server
     "erase evicted": () => call(server, newest.token, "DELETE", "/v1/evicted-devices"),
     backup: async () => (restore = await server.backUp()),
     restore: () => whileDown(restore),
-    snapshot: () => whileDown(() => promisify(execFile)("cp", ["-a", server.data, `${server.data}.saved`])), // it keeps sparse files small
+    snapshot: () => whileDown(() => promisify(execFile)("cp", ["-a", server.data, `${server.data}.saved`])), // cp keeps sparse files small
     "roll back": () => whileDown(() => rm(server.data, { recursive: true }).then(() => rename(`${server.data}.saved`, server.data))),
   };
 

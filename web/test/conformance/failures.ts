@@ -18,7 +18,7 @@ interface Cast extends Part {
 
 interface User {
   client: Client;
-  /** The texts of the messages and drafts that the user has got. */
+  /** The texts of the messages and drafts that the user has received. */
   texts: string[];
 }
 
@@ -80,7 +80,7 @@ async function askThroughBackend({ bot }: Cast, { client: { user } }: User, text
   return id;
 }
 
-/** Waits until the user has got the answers to these texts, and nothing else since the last call. */
+/** Waits until the user has received the replies to these texts, and nothing else since the last call. */
 async function expectAnswers({ client, texts }: User, ...questions: string[]): Promise<void> {
   await until(`the answers to ${client.user}`, () => texts.length >= questions.length);
   assert.deepEqual(texts.splice(0), questions.map((text) => `echo: ${text}`));
