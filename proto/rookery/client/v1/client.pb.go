@@ -1040,9 +1040,9 @@ type Send struct {
 	// keep_order makes a devices_mismatch retryable, so that later sends wait for
 	// this id. Set it only if the welcome has keeps_order.
 	KeepOrder bool `protobuf:"varint,13,opt,name=keep_order,json=keepOrder,proto3" json:"keep_order,omitempty"`
-	// known_device pins a direct message to an account: it is a device that the
-	// recipient has or had. If the name has a later owner, the send is refused with
-	// not_found. Set it only if the welcome has checks_known_device.
+	// known_device pins a direct message to an account. It is a device that the recipient has or had.
+	// If the user id now belongs to a newer account, the send is refused with not_found. Set it only
+	// if the welcome has checks_known_device.
 	KnownDevice   uint32 `protobuf:"varint,14,opt,name=known_device,json=knownDevice,proto3" json:"known_device,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1344,7 +1344,7 @@ type Typing struct {
 	Id string `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`
 	// draft is that message's whole text so far. It needs id, and is never stored.
 	Draft string `protobuf:"bytes,4,opt,name=draft,proto3" json:"draft,omitempty"`
-	// known_device is as in Send. A later owner of the name gets nothing.
+	// known_device works as in Send. A newer account with the same user id receives nothing.
 	KnownDevice   uint32 `protobuf:"varint,5,opt,name=known_device,json=knownDevice,proto3" json:"known_device,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1583,7 +1583,7 @@ type Welcome struct {
 	KeepsOrder bool `protobuf:"varint,10,opt,name=keeps_order,json=keepsOrder,proto3" json:"keeps_order,omitempty"`
 	// time_to_live is how long the server lets a message wait.
 	TimeToLive *durationpb.Duration `protobuf:"bytes,11,opt,name=time_to_live,json=timeToLive,proto3" json:"time_to_live,omitempty"`
-	// checks_known_device is set if a send and typing may have known_device.
+	// checks_known_device is set if the server accepts known_device in send and typing frames.
 	ChecksKnownDevice bool `protobuf:"varint,12,opt,name=checks_known_device,json=checksKnownDevice,proto3" json:"checks_known_device,omitempty"`
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
@@ -1996,11 +1996,11 @@ type Deliver struct {
 	// expires is the end of the ttl that the sender has chosen, in the form of
 	// time. It is 0 if the message may wait for the server's time_to_live.
 	Expires uint64 `protobuf:"varint,12,opt,name=expires,proto3" json:"expires,omitempty"`
-	// first_device tells the sender's account in a direct message from device 0.
-	// It is that account's lowest device number, or 0 for the name's first owner.
+	// first_device identifies the sender's account in a direct message from device 0. It is that
+	// account's lowest device number, or 0 if no earlier account had the user id.
 	FirstDevice uint32 `protobuf:"varint,13,opt,name=first_device,json=firstDevice,proto3" json:"first_device,omitempty"`
-	// lifetime is the chat's disappearing timer when the server accepted a plaintext
-	// message. An encrypted message has it in its ciphertext.
+	// lifetime is the chat's disappearing timer at the time when the server accepted a plaintext
+	// message. An encrypted message carries its lifetime in the ciphertext.
 	Lifetime      *Lifetime `protobuf:"bytes,14,opt,name=lifetime,proto3" json:"lifetime,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2134,12 +2134,13 @@ func (x *Deliver) GetLifetime() *Lifetime {
 	return nil
 }
 
-// Lifetime repeats a chat's disappearing timer in a message, for devices that have missed the timer.
+// Lifetime is a copy of the chat's disappearing timer in a message, for devices that missed the
+// timer.
 type Lifetime struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// seconds is 0 if the timer was turned off.
 	Seconds uint32 `protobuf:"varint,1,opt,name=seconds,proto3" json:"seconds,omitempty"`
-	// time is that of the message that set the timer.
+	// time is the time of the message that set the timer.
 	Time          uint64 `protobuf:"varint,2,opt,name=time,proto3" json:"time,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3420,7 +3421,7 @@ type Post struct {
 	Mentions []string               `protobuf:"bytes,9,rep,name=mentions,proto3" json:"mentions,omitempty"`
 	// removed_by is as in Deliver.
 	RemovedBy string `protobuf:"bytes,10,opt,name=removed_by,json=removedBy,proto3" json:"removed_by,omitempty"`
-	// lifetime is as in Deliver.
+	// lifetime has the same meaning as in Deliver.
 	Lifetime      *Lifetime `protobuf:"bytes,11,opt,name=lifetime,proto3" json:"lifetime,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

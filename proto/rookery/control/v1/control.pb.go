@@ -2602,7 +2602,8 @@ type Report struct {
 	Problems []*Problem        `protobuf:"bytes,40,rep,name=problems,proto3" json:"problems,omitempty"`
 	// warnings are hazards that the operator may have chosen. They are sent as problems are.
 	Warnings []*Problem `protobuf:"bytes,41,rep,name=warnings,proto3" json:"warnings,omitempty"`
-	// sick has the members that the node knows to be sick, because those may be unable to answer. It is sent as problems are.
+	// sick lists the members that the node knows to be sick, because a sick member may be unable to respond itself. It is
+	// sent in the same way as problems.
 	Sick []*SickMember `protobuf:"bytes,42,rep,name=sick,proto3" json:"sick,omitempty"`
 	// backup is absent where the node has no schedule.
 	Backup        *BackupReport `protobuf:"bytes,50,opt,name=backup,proto3" json:"backup,omitempty"`
@@ -2861,7 +2862,8 @@ func (x *Link) GetBroken() bool {
 	return false
 }
 
-// SickMember is a member that runs, but so badly that other nodes lead in its place.
+// SickMember is a member that is up, but so slow or badly connected that other nodes lead in its
+// place.
 type SickMember struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Number        uint32                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`

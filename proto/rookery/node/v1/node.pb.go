@@ -211,7 +211,7 @@ type Detach struct {
 	Acked uint64 `protobuf:"varint,2,opt,name=acked,proto3" json:"acked,omitempty"`
 	// again repeats only acked. It ends no session, and may be dropped.
 	Again bool `protobuf:"varint,3,opt,name=again,proto3" json:"again,omitempty"`
-	// moving says that the device was sent to another node, and should be back in a moment.
+	// moving is set if the device was redirected to another node, and should reconnect in a moment.
 	Moving        bool `protobuf:"varint,4,opt,name=moving,proto3" json:"moving,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2585,7 +2585,7 @@ type CheckRefresh struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Device uint32                 `protobuf:"varint,1,opt,name=device,proto3" json:"device,omitempty"`
 	Hash   []byte                 `protobuf:"bytes,2,opt,name=hash,proto3" json:"hash,omitempty"`
-	// report_lost asks for the reason device_lost where it applies.
+	// report_lost requests the reason device_lost if the server has lost the device.
 	ReportLost bool `protobuf:"varint,3,opt,name=report_lost,json=reportLost,proto3" json:"report_lost,omitempty"`
 	// had_token says that the caller has shown a token of this device, perhaps an expired one.
 	HadToken      bool `protobuf:"varint,4,opt,name=had_token,json=hadToken,proto3" json:"had_token,omitempty"`

@@ -28,7 +28,7 @@ type GetRelation struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// groups asks for the ids of the user's groups.
 	Groups bool `protobuf:"varint,1,opt,name=groups,proto3" json:"groups,omitempty"`
-	// keys asks for older_devices.
+	// keys requests older_devices in the response.
 	Keys bool `protobuf:"varint,2,opt,name=keys,proto3" json:"keys,omitempty"`
 	// former_groups adds to groups those that the user has left.
 	FormerGroups bool `protobuf:"varint,3,opt,name=former_groups,json=formerGroups,proto3" json:"former_groups,omitempty"`

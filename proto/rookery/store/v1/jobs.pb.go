@@ -162,7 +162,8 @@ type JobQueueRow struct {
 	// jobs and size count the stored jobs.
 	Jobs uint64 `protobuf:"varint,3,opt,name=jobs,proto3" json:"jobs,omitempty"`
 	Size uint64 `protobuf:"varint,4,opt,name=size,proto3" json:"size,omitempty"`
-	// indexed counts the last numbers whose jobs have an index row if they hold a message. From feature level 14.
+	// indexed is how many of the latest job numbers are indexed: each of those jobs has an index row if it
+	// contains a message. From feature level 14.
 	Indexed       uint64 `protobuf:"varint,5,opt,name=indexed,proto3" json:"indexed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

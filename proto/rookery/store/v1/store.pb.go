@@ -1308,7 +1308,7 @@ type Step_ClearedInGroup struct {
 }
 
 type Step_GroupEncrypted struct {
-	// The id of a group that has become encrypted, for a member. From feature level 14.
+	// Tells a member that the group with this id has become encrypted. From feature level 14.
 	GroupEncrypted string `protobuf:"bytes,16,opt,name=group_encrypted,json=groupEncrypted,proto3,oneof"`
 }
 
@@ -1612,8 +1612,8 @@ type Message struct {
 	RemovedControl []byte `protobuf:"bytes,30,opt,name=removed_control,json=removedControl,proto3" json:"removed_control,omitempty"`
 	// Only in a group's log: the media ids of the message that this notice removes.
 	RemovedMedia []string `protobuf:"bytes,31,rep,name=removed_media,json=removedMedia,proto3" json:"removed_media,omitempty"`
-	// generation of from, see AccountRow. It is set only in a direct message from
-	// device 0, which is the server API.
+	// generation is the generation of the sender's account; see AccountRow. It is set only in a
+	// direct message from device 0, which is the server API.
 	Generation uint32 `protobuf:"varint,15,opt,name=generation,proto3" json:"generation,omitempty"`
 	// See Deliver in rookery.client.v1. From feature level 14 on.
 	Lifetime      *GroupTimer `protobuf:"bytes,28,opt,name=lifetime,proto3" json:"lifetime,omitempty"`
@@ -2904,7 +2904,7 @@ type AccountRow struct {
 	UnlinkedDevices []*UnlinkedDevice `protobuf:"bytes,282,rep,name=unlinked_devices,json=unlinkedDevices,proto3" json:"unlinked_devices,omitempty"`
 	// many_groups counts a bot's MembershipRows while they exceed a user's limit, and is otherwise 0.
 	ManyGroups uint32 `protobuf:"varint,300,opt,name=many_groups,json=manyGroups,proto3" json:"many_groups,omitempty"`
-	// skipped_changes counts the changes of devices or keys that unencrypted groups were not told. From feature level 14.
+	// skipped_changes counts the device or key changes that were not sent to unencrypted groups. From feature level 14.
 	SkippedChanges uint32 `protobuf:"varint,310,opt,name=skipped_changes,json=skippedChanges,proto3" json:"skipped_changes,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -3949,7 +3949,8 @@ type GroupRow struct {
 	Remains *GroupRemains `protobuf:"bytes,11,opt,name=remains,proto3" json:"remains,omitempty"`
 	// closed is set with deleted while the group's member rows are those of its readers. From feature level 13.
 	Closed bool `protobuf:"varint,12,opt,name=closed,proto3" json:"closed,omitempty"`
-	// told_unencrypted is set once an event has had an unencrypted_era. From feature level 14.
+	// told_unencrypted is set once the group has sent an event with unencrypted_era. From feature
+	// level 14.
 	ToldUnencrypted bool `protobuf:"varint,13,opt,name=told_unencrypted,json=toldUnencrypted,proto3" json:"told_unencrypted,omitempty"`
 	// removed has a hash of the author and id of the latest removed messages, oldest first.
 	Removed []uint64 `protobuf:"varint,23,rep,packed,name=removed,proto3" json:"removed,omitempty"`
@@ -5005,8 +5006,8 @@ type MembershipRow struct {
 	ReservedUntil uint64 `protobuf:"varint,3,opt,name=reserved_until,json=reservedUntil,proto3" json:"reserved_until,omitempty"`
 	// closed is set with until if the group was closed.
 	Closed bool `protobuf:"varint,4,opt,name=closed,proto3" json:"closed,omitempty"`
-	// unencrypted_era is that of the event that added the user, and skipped_changes is that of
-	// the AccountRow at that time. From feature level 14.
+	// unencrypted_era is copied from the event that added the user, and skipped_changes from the
+	// AccountRow at that time. From feature level 14.
 	UnencryptedEra uint32 `protobuf:"varint,5,opt,name=unencrypted_era,json=unencryptedEra,proto3" json:"unencrypted_era,omitempty"`
 	SkippedChanges uint32 `protobuf:"varint,6,opt,name=skipped_changes,json=skippedChanges,proto3" json:"skipped_changes,omitempty"`
 	// encrypted is set once the group has sent Step.group_encrypted.
@@ -5275,7 +5276,7 @@ type MembershipChange struct {
 	Until uint64 `protobuf:"varint,3,opt,name=until,proto3" json:"until,omitempty"`
 	// closed is set with until if the group was closed.
 	Closed bool `protobuf:"varint,4,opt,name=closed,proto3" json:"closed,omitempty"`
-	// unencrypted_era is that of the event that added the user.
+	// unencrypted_era is copied from the event that added the user.
 	UnencryptedEra uint32 `protobuf:"varint,5,opt,name=unencrypted_era,json=unencryptedEra,proto3" json:"unencrypted_era,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache

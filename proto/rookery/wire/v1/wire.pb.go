@@ -137,7 +137,7 @@ func (RelayMessage_Kind) EnumDescriptor() ([]byte, []int) {
 	return file_rookery_wire_v1_wire_proto_rawDescGZIP(), []int{10, 0}
 }
 
-// A later cause explains the symptoms of an earlier one.
+// A cause later in this list explains the symptoms of the causes before it.
 type Finding_Cause int32
 
 const (
@@ -1492,7 +1492,7 @@ type Heartbeat struct {
 	Drains uint32 `protobuf:"varint,17,opt,name=drains,proto3" json:"drains,omitempty"`
 	// How near the node's disk is to its reserve: 0 fine, 1 low, 2 critical.
 	DiskLevel uint32 `protobuf:"varint,30,opt,name=disk_level,json=diskLevel,proto3" json:"disk_level,omitempty"`
-	// Webhook events pile up in the shards that the node leads.
+	// Set if webhook events are backlogged in the shards that the node leads.
 	EventBacklog  bool `protobuf:"varint,31,opt,name=event_backlog,json=eventBacklog,proto3" json:"event_backlog,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1680,11 +1680,12 @@ type Links struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The numbers of the members whose heartbeats do not arrive, sorted. A gateway lists only data nodes.
 	Unheard []uint32 `protobuf:"varint,1,rep,packed,name=unheard,proto3" json:"unheard,omitempty"`
-	// Its link with a running node is faulty, or was lately, so other nodes should lead.
+	// The node's link to a running node is faulty, or was faulty recently, so other nodes should
+	// lead.
 	Broken bool `protobuf:"varint,2,opt,name=broken,proto3" json:"broken,omitempty"`
-	// Even the nodes that set only broken should lead in its place.
+	// Any other node should lead in this node's place, even a node that has set only broken.
 	Down bool `protobuf:"varint,3,opt,name=down,proto3" json:"down,omitempty"`
-	// Release 0.9 does not send it.
+	// Release 0.9 does not send this field.
 	Health        *Health `protobuf:"bytes,4,opt,name=health,proto3" json:"health,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1748,18 +1749,18 @@ func (x *Links) GetHealth() *Health {
 	return nil
 }
 
-// Health is what a node has measured of itself and of its links.
+// Health is a node's measurements of itself and of its links.
 type Health struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The faulty links, by the number of the peer.
 	Links []*Finding `protobuf:"bytes,1,rep,name=links,proto3" json:"links,omitempty"`
-	// Absent unless the node's disk or CPU is much slower than those of the others.
+	// Absent unless the node's disk or CPU is much slower than on the other nodes.
 	Slow *Finding `protobuf:"bytes,2,opt,name=slow,proto3" json:"slow,omitempty"`
-	// The typical time of a sync of its log, in milliseconds.
+	// The typical duration of a sync of the node's log, in milliseconds.
 	SyncTime uint32 `protobuf:"varint,3,opt,name=sync_time,json=syncTime,proto3" json:"sync_time,omitempty"`
 	// The typical wait for a processor, in milliseconds.
 	CpuWait uint32 `protobuf:"varint,4,opt,name=cpu_wait,json=cpuWait,proto3" json:"cpu_wait,omitempty"`
-	// The peers that have lately been silent without restarting, sorted.
+	// The peers that were recently unresponsive without restarting, sorted.
 	Unsteady      []uint32 `protobuf:"varint,5,rep,packed,name=unsteady,proto3" json:"unsteady,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1830,7 +1831,7 @@ func (x *Health) GetUnsteady() []uint32 {
 	return nil
 }
 
-// Finding is a fault that is present, or was so lately that it may return.
+// Finding is a fault that is present, or that ended so recently that it may return.
 type Finding struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Cause Finding_Cause          `protobuf:"varint,1,opt,name=cause,proto3,enum=rookery.wire.v1.Finding_Cause" json:"cause,omitempty"`

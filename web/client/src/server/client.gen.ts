@@ -5,7 +5,7 @@ import { type CallOptions, Transport } from "./transport.js";
 
 /** One method for each call of the server API. */
 export class ServerCalls extends Transport {
-  /** List the users. */
+  /** List all users. */
   listUsers(params?: m.ListUsersParams, options?: CallOptions): Promise<m.ListUsersResult> {
     return this.call({
       method: "GET",
@@ -15,7 +15,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Create or change a user. Works in every registration mode, and links no device. Omitted fields are unchanged. With an external identity provider, `password` gets 403. */
+  /** Create or update a user. The call works in every registration mode, and does not link a device. Fields that you omit keep their current values. If the server uses an external identity provider, setting `password` returns 403. */
   putUser(id: string, params?: m.PutUserParams, options?: CallOptions): Promise<m.PutUserResult> {
     return this.call({
       method: "PUT",
@@ -26,7 +26,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Read a user and its devices. */
+  /** Get a user and the user's devices. */
   getUser(id: string, options?: CallOptions): Promise<m.AccountDetails> {
     return this.call({
       method: "GET",
@@ -36,7 +36,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Delete a user and its waiting messages. */
+  /** Delete a user and the user's queued messages. */
   deleteUser(id: string, params?: m.DeleteUserParams, options?: CallOptions): Promise<void> {
     return this.call({
       method: "DELETE",
@@ -47,7 +47,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** End a user's sessions and refuse its tokens. It replaces an earlier ban, with its end. */
+  /** Ban a user. The server closes the user's sessions, and refuses the user's tokens. The new ban replaces any existing ban, including its expiry time. */
   ban(id: string, options?: m.BanParams & CallOptions): Promise<void> {
     return this.call({
       method: "PUT",
@@ -58,7 +58,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Lift a ban. */
+  /** Unban a user. */
   unban(id: string, options?: CallOptions): Promise<void> {
     return this.call({
       method: "DELETE",
@@ -67,7 +67,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Ban a user, and remove its messages, reactions, status posts and files from the server. Devices keep the encrypted messages that they have received. The account may be deleted already. Repeating the call is safe. */
+  /** Ban a user, and purge the user's messages, reactions, status posts and files. The purge removes the user's content from the server. Devices keep the encrypted messages that they have already received. The call works even if the account is already deleted, and is safe to retry. */
   purge(id: string, options?: CallOptions): Promise<void> {
     return this.call({
       method: "POST",
@@ -76,7 +76,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Read the progress of a user's purge. */
+  /** Get the progress of a user's purge. */
   getPurge(id: string, options?: CallOptions): Promise<m.Purge> {
     return this.call({
       method: "GET",
@@ -85,7 +85,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Add a contact, to whom the user may write under the rule start-chats. */
+  /** Add a contact whom the user may message despite the `start-chats` rule. */
   addContact(id: string, user: string, options?: CallOptions): Promise<void> {
     return this.call({
       method: "PUT",
@@ -115,7 +115,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Read a page of history as a user sees it. */
+  /** Read a page of a conversation's history as a user sees it. */
   readHistory(id: string, conversation: string, params?: m.ReadHistoryParams, options?: CallOptions): Promise<m.HistoryPage> {
     return this.call({
       method: "GET",
@@ -127,7 +127,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Remove a message for everyone. Any message of the chat or group, whoever wrote it. The user need not be a member, and the group may have been deleted within `time-to-live`. */
+  /** Remove a message for everyone. The call can remove any message of the direct chat or group, regardless of its author. The user in the path does not have to be a member of the group. The call also works for a group that was deleted less than `time-to-live` ago. */
   removeMessage(id: string, conversation: string, message: string, params?: m.RemoveMessageParams, options?: CallOptions): Promise<void> {
     return this.call({
       method: "DELETE",
@@ -138,7 +138,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Link a device without a password. The fields are those of `login`. */
+  /** Link a device without a password. The fields have the same meanings as in `login`. */
   linkDevice(id: string, params?: m.LinkDeviceParams, options?: CallOptions): Promise<m.Token> {
     return this.call({
       method: "POST",
@@ -158,7 +158,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Get a new token for a device. */
+  /** Create a new token for a device. */
   createToken(id: string, device: number, options?: CallOptions): Promise<m.Token> {
     return this.call({
       method: "POST",
@@ -167,7 +167,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Download all that the server holds about a user. */
+  /** Export all data that the server stores about a user. */
   exportUser(id: string, options?: CallOptions): Promise<Blob> {
     return this.call({
       method: "GET",
@@ -177,7 +177,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Upload a file. The body is the file, with its own content type, or a form. It must not be empty or compressed. By default a document may have 100 MiB, and any other type 16 MiB. */
+  /** Upload a file. The body is either the file itself, with the file's content type, or a multipart form. The body must not be empty or compressed. By default, a document can be at most 100 MiB, and a file of any other type at most 16 MiB. */
   uploadMedia(file: Blob | Uint8Array, params: m.UploadMediaParams, options?: CallOptions): Promise<m.Media> {
     return this.call({
       method: "POST",
@@ -211,7 +211,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Take a file down, with every id of the same bytes. */
+  /** Take down a file, including every media id with the same content. */
   deleteMedia(id: string, params?: m.DeleteMediaParams, options?: CallOptions): Promise<void> {
     return this.call({
       method: "DELETE",
@@ -222,7 +222,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Make a link that needs no token. */
+  /** Create a signed download link that needs no token. */
   createMediaLink(id: string, options?: CallOptions): Promise<m.CreateMediaLinkResult> {
     return this.call({
       method: "POST",
@@ -231,7 +231,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Restart a media id's time to live. Anyone with the id may renew it. A send renews its own files. */
+  /** Reset the time to live of a media id. Anyone who knows a media id can renew it. Sending a message automatically renews the ids of the message's files. */
   renewMedia(id: string, options?: CallOptions): Promise<m.RenewMediaResult> {
     return this.call({
       method: "POST",
@@ -240,7 +240,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Send a message as any user. As `POST /v1/messages`, but from device 0 of `from`. All of the sender's devices get a copy. It needs `id` or Idempotency-Key. */
+  /** Send a message on behalf of any user. The call works like `POST /v1/messages`, but the message comes from device 0 of the user in `from`. Device 0 represents the backend. All of the sender's devices receive a copy. The request must have an `id` or an `Idempotency-Key` header. */
   send(params: m.SendParams, options?: CallOptions): Promise<m.Sent> {
     return this.call({
       method: "POST",
@@ -253,7 +253,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** List the open or the resolved reports. */
+  /** List open or resolved reports. */
   listReports(params?: m.ListReportsParams, options?: CallOptions): Promise<m.ListReportsResult> {
     return this.call({
       method: "GET",
@@ -264,7 +264,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Close a report. */
+  /** Resolve a report. */
   resolveReport(id: string, options?: CallOptions): Promise<void> {
     return this.call({
       method: "POST",
@@ -273,7 +273,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Show typing or a draft as any user. Takes `from` and the fields of the `typing` frame. It is never stored, and a non-member's is dropped. */
+  /** Send a typing indicator or a draft on behalf of any user. The body has `from` and the fields of the WebSocket `typing` frame. The server never stores a typing indicator or a draft. It drops either one if the conversation is a group and the sender is not a member. */
   typing(params: m.TypingParams, options?: CallOptions): Promise<void> {
     return this.call({
       method: "POST",
@@ -283,7 +283,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Find a group by your own key, or create it. Calls for one key make one group. A group that exists is not changed. In a new one, `whoMayAdd` is `ADMINS` by default. */
+  /** Get or create a group by its group key. All calls with the same key refer to the same group. If the group already exists, the call does not change it. In a new group, `whoMayAdd` defaults to `ADMINS`. */
   putGroupKey(key: string, params: m.PutGroupKeyParams, options?: CallOptions): Promise<m.Group> {
     return this.call({
       method: "PUT",
@@ -295,7 +295,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Find a group by your own key. */
+  /** Get a group by its group key. */
   getGroupKey(key: string, options?: CallOptions): Promise<m.Group> {
     return this.call({
       method: "GET",
@@ -305,7 +305,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Create a group for an owner. As `POST /v1/groups`, but blocks keep no member out, and `whoMayAdd` is `ADMINS` by default. */
+  /** Create a group on behalf of its owner. The call works like `POST /v1/groups`, with two differences. Users are added even if they have blocked the owner, and `whoMayAdd` defaults to `ADMINS`. */
   createGroup(params: m.CreateGroupParams, options?: CallOptions): Promise<m.Group> {
     return this.call({
       method: "POST",
@@ -328,7 +328,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Read a group. */
+  /** Get a group. */
   getGroup(group: string, options?: CallOptions): Promise<m.Group> {
     return this.call({
       method: "GET",
@@ -338,7 +338,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Change a group. */
+  /** Update a group's settings. */
   patchGroup(group: string, params?: m.PatchGroupParams, options?: CallOptions): Promise<m.Group> {
     return this.call({
       method: "PATCH",
@@ -350,7 +350,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Delete a group. It also erases the history of a group that is closed, or whose last member has left. */
+  /** Delete a group. The call can also erase the history of a closed group, or of a group whose last member has left. */
   deleteGroup(group: string, options?: CallOptions): Promise<void> {
     return this.call({
       method: "DELETE",
@@ -359,7 +359,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Close a group. The group leaves its members' lists, and nobody can write to it. Its members and the backend can still read its history. Repeating the call is safe. */
+  /** Close a group. Closing makes a group read-only, and removes the group from its members' lists. The members and the backend can still read the group's history. The call is safe to retry. */
   closeGroup(group: string, options?: CallOptions): Promise<m.Group> {
     return this.call({
       method: "POST",
@@ -381,7 +381,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Add several members. Each user is added as by `PUT .../members/{user}`, but a group gets one event for all. After 429 or 503 some may be members; repeat the call. */
+  /** Add several members. The call adds each user in the same way as `PUT .../members/{user}`, but a group produces only one event for all of the users. After a 429 or 503, some of the users may already have been added. Retry the call to add the rest. */
   addMembers(group: string, params?: m.AddMembersParams, options?: CallOptions): Promise<m.AddMembersResult> {
     return this.call({
       method: "POST",
@@ -392,7 +392,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Add a member, or change a role. `OWNER` hands the group over to a member, and makes the previous owner an admin. */
+  /** Add a member, or change a member's role. Setting `role` to `OWNER` transfers ownership to an existing member, and makes the previous owner an admin. */
   setMember(group: string, user: string, params?: m.SetMemberParams, options?: CallOptions): Promise<void> {
     return this.call({
       method: "PUT",
@@ -403,7 +403,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Remove a member, or the owner. In a closed group, this ends the member's access to the history. */
+  /** Remove a member or the owner. A member who is removed from a closed group can no longer read the group's history. */
   removeMember(group: string, user: string, params?: m.RemoveMemberParams, options?: CallOptions): Promise<void> {
     return this.call({
       method: "DELETE",
@@ -414,7 +414,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** List invitations. */
+  /** List a group's invitations. */
   listGroupInvites(group: string, options?: CallOptions): Promise<m.GroupInvites> {
     return this.call({
       method: "GET",
@@ -443,7 +443,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** List the banned users. */
+  /** List the users who are banned from a group. */
   listGroupBans(group: string, options?: CallOptions): Promise<m.GroupBans> {
     return this.call({
       method: "GET",
@@ -452,7 +452,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Lift a ban. */
+  /** Unban a user from a group. */
   liftGroupBan(group: string, user: string, options?: CallOptions): Promise<void> {
     return this.call({
       method: "DELETE",
@@ -461,7 +461,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Redeem an invitation for a user. */
+  /** Redeem an invitation on behalf of a user. */
   joinGroup(group: string, params: m.JoinGroupParams, options?: CallOptions): Promise<void> {
     return this.call({
       method: "POST",
@@ -472,7 +472,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Read a page of all the history that a group keeps. It does not matter who is a member, or what members have cleared. Without the setting `history`, pages come from the group's log. */
+  /** Read a page of a group's complete history. The result does not depend on who is a member, and includes messages that members have cleared from their own view. If the `history` setting is disabled, the server reads the pages from the group's log. */
   readGroupHistory(group: string, params?: m.ReadGroupHistoryParams, options?: CallOptions): Promise<m.HistoryPage> {
     return this.call({
       method: "GET",
@@ -497,7 +497,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** List who received and read any message. */
+  /** List the members who have received and read a message. */
   groupReceipts(group: string, params: m.GroupReceiptsParams, options?: CallOptions): Promise<m.GroupReceiptsResult> {
     return this.call({
       method: "GET",

@@ -5,7 +5,7 @@ export interface Account {
   name: string;
   createdAt: string;
   banned: boolean;
-  /** Only if the ban ends by itself. */
+  /** When the ban expires. Present only for a temporary ban. */
   bannedUntil?: string;
 }
 
@@ -25,7 +25,7 @@ export interface AccountDevice {
   linkedAt: string;
   lastSeen: string;
   online: boolean;
-  /** Entries that it has not acked. */
+  /** The number of entries that the device has not acked. */
   waiting: number;
 }
 
@@ -35,11 +35,11 @@ export interface AccountDetails {
   picture?: string;
   about?: string;
   bot?: boolean;
-  /** An application's own JSON, at most 4 KiB and 16 levels deep. It is replaced as a whole, and `{}` removes it. */
+  /** A JSON object for the application's own use, at most 4 KiB in size and 16 levels deep. A write replaces the whole object. To remove the object, write `{}`. */
   data?: Record<string, unknown>;
   createdAt: string;
   banned: boolean;
-  /** Only if the ban ends by itself. */
+  /** When the ban expires. Present only for a temporary ban. */
   bannedUntil?: string;
   hasPassword: boolean;
   mailboxEntries: number;
@@ -53,13 +53,13 @@ export type PurgeState = "RUNNING" | "DONE";
 
 export interface Purge {
   state: PurgeState;
-  /** Messages, reactions, status posts and files so far. After a crash it may be too low. */
+  /** The number of messages, reactions, status posts and files removed so far. After a crash, the number can be too low. */
   removed: number;
-  /** Present if an earlier account had this id, because its messages stay. */
+  /** Present if an earlier account had the same user id. The purge does not remove the earlier account's messages. */
   warning?: string;
 }
 
-/** The other party, from the reader's side. It has one of its fields. */
+/** Identifies a conversation: either the other user in a direct chat, or a group. It has one of its fields. */
 export interface Conversation {
   user?: string;
   group?: string;
@@ -67,15 +67,15 @@ export interface Conversation {
 
 export interface Sender {
   user: string;
-  /** Omitted for device 0, which is the server API. */
+  /** Omitted if the message was sent through the server API (device 0). */
   device?: number;
 }
 
 export type Kind = "TEXT" | "IMAGE" | "VIDEO" | "AUDIO" | "DOCUMENT" | "LOCATION" | "CONTACT" | "STATUS" | "ENCRYPTED" | "CONTROL" | "CUSTOM";
 
-/** The chat's disappearing timer when the server accepted a plaintext message. Absent if the chat never had one, and in the history. */
+/** The chat's disappearing-message timer at the time when the server accepted a plaintext message. Absent if the chat has never had a timer. Messages that are read from the history do not have this field. */
 export interface Lifetime {
-  /** Absent if the timer was turned off. */
+  /** The timer's duration. Absent if the timer was turned off. */
   seconds?: number;
   /** The time of the message that set the timer. */
   time: bigint;
@@ -90,20 +90,20 @@ export interface Message {
   time: bigint;
   kind: Kind;
   replyTo?: string;
-  /** In a `delete` that the server has made: the user who removed the message, or `*` for the backend. */
+  /** The user who removed the message, or `*` if the backend removed it. Present only in a `delete` that the server generated. */
   removedBy?: string;
-  /** In a mailbox: the end of the sender's `ttl`, in the form of `time`. */
+  /** When the sender's `ttl` expires, in the same format as `time`. Present only for a message in a mailbox. */
   expires?: bigint;
-  /** In a direct message from device 0, if the sender's name has had an earlier owner: this owner's first device. */
+  /** The id of the first device of the sender's account. Present only in a direct message from device 0, and only if an earlier account had the same user id. */
   firstDevice?: number;
   lifetime?: Lifetime;
-  /** User ids, or `*key` if the message has passed the hook or the rules only as a key, or `*restricted` if it is encrypted and its sender may only react and delete. */
+  /** The ids of the mentioned users, or a marker that the server adds. The marker `*key` means that the message bypassed the before-send hook or the server's rules because it was sent as an encryption key. The marker `*restricted` means that the message is encrypted, and that its sender is allowed only to react and delete. */
   mentions?: string[];
-  /** This device's own payload, if the sender gave one per device. */
+  /** The payload. If the sender provided a separate payload for each device, this is the payload for this device. */
   payload?: Uint8Array;
 }
 
-/** `ADMINS` includes the owner. A new group has `EVERYONE`, but `whoMayAdd` is `ADMINS` if a backend creates it. */
+/** `ADMINS` includes the owner. The default for a new group is `EVERYONE`. If a backend creates the group, `whoMayAdd` defaults to `ADMINS`. */
 export type Who = "EVERYONE" | "ADMINS";
 
 export type Role = "OWNER" | "ADMIN" | "MEMBER";
@@ -111,29 +111,29 @@ export type Role = "OWNER" | "ADMIN" | "MEMBER";
 export interface Member {
   user: string;
   role: Role;
-  /** The group's epoch when this member joined, or when its devices or keys may last have changed. Absent unless the group is encrypted. */
+  /** The group's epoch when this member joined, or when the member's devices or keys last changed or may have changed. Present only in an encrypted group. */
   epoch?: bigint;
 }
 
-/** All settings of a group. An empty text is omitted. */
+/** All settings of a group. A setting whose value is an empty string is omitted. */
 export interface GroupSettings {
   name?: string;
   description?: string;
-  /** Any text. A media id must exist, and then does not expire. */
+  /** Any text. If the value is a media id, the id must exist. The id does not expire while it is the group's icon. */
   icon?: string;
   whoMaySend: Who;
   whoMayAdd: Who;
   /** The group's `data` as JSON text. */
   dataJson?: string;
-  /** Whether members may read the history from before they joined. It is false by default, and then left out. */
+  /** Whether members may read the history from before they joined. The default is false. Responses omit the field when it is false. */
   pastVisible?: boolean;
-  /** Only in `created`. */
+  /** Present only in a `created` event. */
   members?: Member[];
 }
 
 export interface MembersAdded {
   users?: string[];
-  /** By user, for roles other than `MEMBER`. */
+  /** The role of each added user whose role is not `MEMBER`, keyed by user id. */
   roles?: Record<string, Role>;
 }
 
@@ -145,15 +145,15 @@ export interface RolesChanged {
   members?: Member[];
 }
 
-/** A change of a group. It has one of `created`, `added`, `removed`, `roleChanged`, `updated` and `deleted`. */
+/** A change to a group. The event has one of the fields `created`, `added`, `removed`, `roleChanged`, `updated` and `deleted`. */
 export interface GroupEvent {
-  /** Set for a channel. Its events in a mailbox concern that user only, and are the only ones without `order`. */
+  /** True if the group is a channel. A channel's event in a user's mailbox concerns only that user, and has no `order`. All other group events have an `order`. */
   channel?: boolean;
   seq?: bigint;
   group: string;
   order?: bigint;
   time: bigint;
-  /** Who made the change. Omitted when a backend made it or the server chose a new owner. */
+  /** The user who made the change. Omitted if a backend made the change, or if the server chose a new owner. */
   by?: string;
   created?: GroupSettings;
   added?: MembersAdded;
@@ -161,7 +161,7 @@ export interface GroupEvent {
   roleChanged?: RolesChanged;
   updated?: GroupSettings;
   deleted?: Record<string, unknown>;
-  /** Set beside `deleted` if the group was closed, and can still be read. */
+  /** Set together with `deleted` if the group was closed rather than deleted. A closed group can still be read. */
   closed?: boolean;
 }
 
@@ -174,15 +174,15 @@ export interface Post {
   time: bigint;
   kind: Kind;
   replyTo?: string;
-  /** In a `delete` that the server has made: the user who removed the message, or `*` for the backend. */
+  /** The user who removed the message, or `*` if the backend removed it. Present only in a `delete` that the server generated. */
   removedBy?: string;
-  /** Members who are notified even if they have muted the group. */
+  /** The mentioned members. They are notified even if they have muted the group. */
   mentions?: string[];
   lifetime?: Lifetime;
   payload?: Uint8Array;
 }
 
-/** An entry of a history or of a group's log, as a server frame without `seq`. It has one of its fields. */
+/** An entry in a conversation's history or in a group's log. It has the form of a server frame, but has no `seq`. It has one of its fields. */
 export interface HistoryFrame {
   deliver?: Message;
   groupEvent?: GroupEvent;
@@ -194,7 +194,7 @@ export interface OrderRange {
   last: bigint;
 }
 
-/** With `details`, the last receipt for the user's own messages. Absent if there was none. */
+/** The most recent receipt for the user's own messages. Present only if you set `details` and there has been a receipt. */
 export interface ListedReceipt {
   deliveredUpTo: bigint;
   readUpTo: bigint;
@@ -205,41 +205,41 @@ export interface ConversationSummary {
   conversation: Conversation;
   /** The time of the last message. */
   time: bigint;
-  /** Reading up to it makes `unread` 0. */
+  /** Mark the conversation as read up to this `order` to reset `unread` to 0. */
   order: bigint;
-  /** How far the user has read. Absent if that is 0. */
+  /** The `order` up to which the user has read. Absent if the value is 0. */
   readUpTo?: bigint;
   unread: number;
   muted: boolean;
-  /** Absent if the mute has no end. */
+  /** When the mute expires. Absent if the mute never expires. */
   mutedUntil?: string;
-  /** The user has read or written in this direct conversation. */
+  /** True if the user has read or sent a message in this direct chat. */
   accepted?: boolean;
-  /** With history, the newest message, with its edit applied. */
+  /** The newest message, with its edit applied. Present only if history is enabled. */
   last?: HistoryFrame;
-  /** With `details`, the name of the user or group. */
+  /** The name of the user or group. Present only if you set `details`. */
   name?: string;
-  /** With `details`, the user's picture or the group's icon. */
+  /** The user's picture or the group's icon. Present only if you set `details`. */
   picture?: string;
-  /** An application's own JSON, at most 4 KiB and 16 levels deep. It is replaced as a whole, and `{}` removes it. */
+  /** A JSON object for the application's own use, at most 4 KiB in size and 16 levels deep. A write replaces the whole object. To remove the object, write `{}`. */
   data?: Record<string, unknown>;
   receipt?: ListedReceipt;
 }
 
 export interface Conversations {
   conversations: ConversationSummary[];
-  /** The `after` of the next page. */
+  /** Pass this value as `after` to get the next page. */
   next: string;
   end: boolean;
-  /** The sum of `unread` over all conversations, muted ones too. With over 256 conversations, a later page's sum may be 10 seconds old. */
+  /** The sum of `unread` over all conversations, including muted conversations. If the user has more than 256 conversations, the sum on later pages can be up to 10 seconds out of date. */
   unreadTotal?: number;
 }
 
 export interface HistoryPage {
   messages: HistoryFrame[];
-  /** The cursor to older messages, if there are any. */
+  /** The cursor for older messages. Absent if there are no older messages. */
   before?: string;
-  /** The cursor to newer messages, if there are any. */
+  /** The cursor for newer messages. Absent if there are no newer messages. */
   after?: string;
 }
 
@@ -248,9 +248,9 @@ export interface Token {
   device: number;
   token: string;
   expiresAt: string;
-  /** Given once: at login, or at the first renewal by password or issuer token of a device that has none. */
+  /** Returned only once, at login. A device without a refresh token gets one the first time that it renews its token with a password or an issuer token. */
   refreshToken?: string;
-  /** Names this server, also after a restore. Pass it on to the client. */
+  /** Identifies this server, and stays the same after a restore. A backend should pass the value on to the client. */
   serverId?: string;
 }
 
@@ -294,9 +294,9 @@ export interface Sent {
   conversation: Conversation;
   order: bigint;
   time: bigint;
-  /** True if the id was accepted earlier. */
+  /** True if the server had already accepted a message with this id. */
   duplicate?: boolean;
-  /** What the recipients get, if the before-send hook rewrote it. */
+  /** The payload that the recipients get. Present only if the before-send hook changed the payload. */
   payload?: Uint8Array;
 }
 
@@ -306,7 +306,7 @@ export interface ReportedMessage {
   id: string;
   kind?: Kind;
   payload?: Uint8Array;
-  /** Whether the reported user wrote this, by the server's copy at the time of the report. It is absent if the server had no plaintext. */
+  /** True if the server's own copy confirmed, at the time of the report, that the reported user wrote this message. Absent if the server had no plaintext copy. */
   matches?: boolean;
 }
 
@@ -318,9 +318,9 @@ export interface Report {
   user: string;
   reason: string;
   conversation?: Conversation;
-  /** The reporter's copies, decrypted if the chat is encrypted. */
+  /** The reporter's copies of the reported messages. If the chat is encrypted, the copies are decrypted. */
   messages: ReportedMessage[];
-  /** Says that the messages come from the reporter, and are not proof. */
+  /** A notice that the messages were supplied by the reporter, and are not proof. */
   notice: string;
 }
 
@@ -335,18 +335,18 @@ export type PutGroupKeyType = "GROUP" | "CHANNEL";
 export type GroupType = "GROUP" | "CHANNEL";
 
 export interface TimerChange {
-  /** 0 turns the timer off. */
+  /** The timer's duration. The value 0 turns the timer off. */
   seconds: number;
-  /** The time of the message that set it. */
+  /** The time of the message that set the timer. */
   time: bigint;
 }
 
-/** The error that adding the user would get. A repeated call has it only for a group key, if the user still cannot be added. */
+/** The error code for adding this user. When a call to create a group is retried, the code is present only if the call uses a group key and the user still cannot be added. */
 export type NotAddedCode = "not_found" | "permission_denied" | "failed_precondition" | "rate_limited";
 
 export interface NotAdded {
   user: string;
-  /** The error that adding the user would get. A repeated call has it only for a group key, if the user still cannot be added. */
+  /** The error code for adding this user. When a call to create a group is retried, the code is present only if the call uses a group key and the user still cannot be added. */
   code?: NotAddedCode;
   reason?: string;
 }
@@ -355,34 +355,34 @@ export interface Group {
   group: string;
   name: string;
   description: string;
-  /** Any text. A media id must exist, and then does not expire. */
+  /** Any text. If the value is a media id, the id must exist. The id does not expire while it is the group's icon. */
   icon: string;
   type: GroupType;
   whoMaySend: Who;
   whoMayAdd: Who;
-  /** Whether members may read the history from before they joined. It is false by default, and then left out. */
+  /** Whether members may read the history from before they joined. The default is false. Responses omit the field when it is false. */
   pastVisible?: boolean;
-  /** An application's own JSON, at most 4 KiB and 16 levels deep. It is replaced as a whole, and `{}` removes it. */
+  /** A JSON object for the application's own use, at most 4 KiB in size and 16 levels deep. A write replaces the whole object. To remove the object, write `{}`. */
   data?: Record<string, unknown>;
-  /** The application's key. Only for a backend. */
+  /** The group key, which is the application's own identifier for the group. Returned only to a backend. */
   key?: string;
-  /** Set once a backend has closed the group. A change then gets 409 with the reason `group_closed`, except a backend's removal of a member. */
+  /** True if a backend has closed the group. Changes to a closed group return 409 with the reason `group_closed`, except that a backend can still remove members. */
   closed?: boolean;
-  /** Only a closed group can have none. */
+  /** The number of members. It can be 0 only in a closed group. */
   memberCount: number;
-  /** The order of the last message or event. */
+  /** The `order` of the last message or event. */
   order: bigint;
-  /** Absent where `epoch` is. */
+  /** Absent for a channel. */
   encrypted?: boolean;
-  /** Rises when the members change and, in an encrypted group, when their devices or keys do. Absent for a channel. */
+  /** A counter that increases when the members change. In an encrypted group, it also increases when a member's devices or keys change. Absent for a channel. */
   epoch?: bigint;
-  /** The admins of a channel besides its owner, if it has any. Only for the owner and a backend. */
+  /** The number of a channel's admins, not counting the owner. Absent if there are none. Returned only to the owner and to a backend. */
   adminCount?: number;
-  /** Absent if there were none. */
+  /** Absent if the group has never had a timer. */
   timers?: TimerChange[];
-  /** Your own. A backend has none. */
+  /** Your role in the group. A backend has no role. */
   role?: Role;
-  /** Only in the response to a creation, also a repeated one. The requested users who are not members. */
+  /** The requested users who are not members. Returned only by a call that creates a group, including a retry of that call. */
   notAdded?: NotAdded[];
 }
 
@@ -390,7 +390,7 @@ export type CreateGroupType = "GROUP" | "CHANNEL";
 
 export interface ListGroupsResult {
   groups: Group[];
-  /** Groups of this page that are out of service, and therefore not in `groups`. Absent if there are none. */
+  /** The groups that are missing from this page because they are quarantined (taken out of service). Absent if there are none. */
   quarantined?: string[];
   next: string;
   end: boolean;
@@ -407,9 +407,9 @@ export interface AddMembersResult {
 }
 
 export interface GroupInvite {
-  /** Revokes the invitation. Nobody can join with it. */
+  /** Use this id to revoke the invitation. The id cannot be used to join the group. */
   id: string;
-  /** Its author. Empty for the server API. */
+  /** The user who created the invitation. Empty if it was created through the server API. */
   by: string;
   expiresAt: string;
 }
@@ -439,7 +439,7 @@ export interface GroupReceiptsResult {
   read: string[];
 }
 
-/** The list may grow; treat an unknown one by `retryable`. */
+/** The error code. Later versions may add codes. If you do not recognise a code, use `retryable` to decide whether to retry. */
 export type ProblemCode = "invalid_argument" | "unauthenticated" | "permission_denied" | "not_found" | "already_exists" | "failed_precondition" | "payload_too_large" | "mailbox_full" | "rate_limited" | "unavailable" | "internal";
 
 export interface Device {
@@ -454,36 +454,36 @@ export interface LinkedDevice {
   lastSeen: string;
 }
 
-/** RFC 9457, with the protocol's error fields. */
+/** An error in the format of RFC 9457, extended with the error fields of Rookery's protocol. */
 export interface Problem {
   type: string;
   title: string;
   status: number;
-  /** For people; names the field at fault. */
+  /** A human-readable explanation. If a field is invalid, the text identifies that field. */
   detail?: string;
-  /** The list may grow; treat an unknown one by `retryable`. */
+  /** The error code. Later versions may add codes. If you do not recognise a code, use `retryable` to decide whether to retry. */
   code: ProblemCode;
-  /** Narrows the code. */
+  /** A more specific cause than `code`. */
   reason?: string;
   retryable: boolean;
   retryAfterMs?: number;
   missing?: Device[];
   extra?: Device[];
-  /** The linked devices, with `too_many_devices`. */
+  /** The user's linked devices. Present if the reason is `too_many_devices`. */
   devices?: LinkedDevice[];
 }
 
 export interface WebhookSender {
   user: string;
-  /** 0 is the server API. Absent in a receipt. */
+  /** The value 0 means the server API. Absent in a receipt. */
   device?: number;
 }
 
-/** It has one of its fields. */
+/** The recipient. Only one of the fields is set. */
 export interface WebhookRecipient {
   user?: string;
   group?: string;
-  /** A status post, which only the before-send hook gets. */
+  /** True for a status post. Only the before-send hook receives status posts. */
   status?: boolean;
 }
 
@@ -502,17 +502,17 @@ export interface WebhookMessage {
   time: bigint;
   kind: Kind;
   payload: Uint8Array;
-  /** Each replaces `payload` for one device. */
+  /** Per-device payloads. Each item replaces `payload` for one device. */
   payloads?: WebhookPayload[];
   replyTo?: string;
-  /** The files that the payload points to. */
+  /** The media ids of the files that the payload refers to. */
   media?: string[];
-  /** User ids, or `*key` if the message has passed the hook or the rules only as a key, or `*restricted` if it is encrypted and its sender may only react and delete. */
+  /** The ids of the mentioned users, or a marker that the server adds. The marker `*key` means that the message bypassed the before-send hook or the server's rules because it was sent as an encryption key. The marker `*restricted` means that the message is encrypted, and that its sender is allowed only to react and delete. */
   mentions?: string[];
   removedBy?: string;
 }
 
-/** Covers the messages of `from` up to `order`, except the `undelivered` ones. */
+/** The receipt applies to the messages that `from` sent, up to and including `order`. It does not apply to the messages listed in `undelivered`. */
 export interface WebhookReceipt {
   from: WebhookSender;
   to: WebhookRecipient;
@@ -531,15 +531,15 @@ export interface WebhookDevice {
   deviceName?: string;
 }
 
-/** As `GroupEvent`, but a channel's deletion and its changes of members have no `time`. */
+/** This object has the same fields as `GroupEvent`. However, `time` is absent when a channel is deleted, and when a channel's members change. */
 export interface WebhookGroupChange {
-  /** Set for a channel. Its events in a mailbox concern that user only, and are the only ones without `order`. */
+  /** True if the group is a channel. A channel's event in a user's mailbox concerns only that user, and has no `order`. All other group events have an `order`. */
   channel?: boolean;
   seq?: bigint;
   group: string;
   order?: bigint;
   time?: bigint;
-  /** Who made the change. Omitted when a backend made it or the server chose a new owner. */
+  /** The user who made the change. Omitted if a backend made the change, or if the server chose a new owner. */
   by?: string;
   created?: GroupSettings;
   added?: MembersAdded;
@@ -547,7 +547,7 @@ export interface WebhookGroupChange {
   roleChanged?: RolesChanged;
   updated?: GroupSettings;
   deleted?: Record<string, unknown>;
-  /** Set beside `deleted` if the group was closed, and can still be read. */
+  /** Set together with `deleted` if the group was closed rather than deleted. A closed group can still be read. */
   closed?: boolean;
 }
 
@@ -559,28 +559,28 @@ export interface ListUsersParams {
 export interface PutUserParams {
   name?: string;
   password?: string;
-  /** An opaque id. */
+  /** An opaque id that identifies the picture. */
   picture?: string;
   about?: string;
   bot?: boolean;
-  /** An application's own JSON, at most 4 KiB and 16 levels deep. It is replaced as a whole, and `{}` removes it. */
+  /** A JSON object for the application's own use, at most 4 KiB in size and 16 levels deep. A write replaces the whole object. To remove the object, write `{}`. */
   data?: Record<string, unknown>;
 }
 
 export interface DeleteUserParams {
-  /** First bans the user and deletes all its uploads. After 503, repeat the call. */
+  /** Bans the user and deletes all of the user's uploads before deleting the account. After a 503, retry the call. */
   media?: boolean;
-  /** Also starts a purge of the user's messages and uploads, without a ban. The account may be deleted already. After 503, repeat the call. */
+  /** Also starts a purge, which removes the user's messages and uploads. The user is not banned. This option works even if the account is already deleted. After a 503, retry the call. */
   purge?: boolean;
 }
 
 export interface BanParams {
-  /** When the ban ends by itself: a time in the future, in RFC 3339. Without it the ban has no end. */
+  /** When the ban expires, as a future time in RFC 3339 format. If omitted, the ban never expires. */
   until?: string;
 }
 
 export interface ListConversationsParams {
-  /** The `next` of the previous page. */
+  /** The `next` value from the previous page. */
   after?: string;
   limit?: number;
   /** Adds `name`, `picture`, `data` and `receipt` to each item. */
@@ -590,21 +590,21 @@ export interface ListConversationsParams {
 }
 
 export interface ReadHistoryParams {
-  /** Edits and reactions do not count. */
+  /** The maximum number of messages in the page. Edits and reactions do not count towards this limit. */
   limit?: number;
-  /** A cursor. */
+  /** The `before` cursor from another page. Returns older messages. */
   before?: string;
-  /** A cursor. */
+  /** The `after` cursor from another page. Returns newer messages. */
   after?: string;
   around?: string;
 }
 
 export interface RemoveMessageParams {
-  /** The message's author. Another user's message is not removed. If a deleted group no longer knows the id of a plaintext message, its former members get a `delete` in this name. */
+  /** Removes the message only if this user wrote it. A deleted group may no longer know the id of a plaintext message. In that case, the group's former members receive a `delete` on behalf of this user. */
   author?: string;
-  /** Also removes all encrypted edits, reactions, deletions and timers that the author has sent here from an older SDK since the message. The server cannot tell which of them edit it. */
+  /** Also removes every encrypted edit, reaction, deletion and timer change that the author sent to this conversation from an older SDK after the message. The server removes them all because it cannot tell which of them edit the message. */
   olderChanges?: boolean;
-  /** Also deletes the message's files that its author has uploaded. The call gets 409 if the server no longer knows them. */
+  /** Also deletes the files that the message refers to, if the message's author uploaded them. The call returns 409 if the server no longer knows which files these are. */
   media?: boolean;
 }
 
@@ -614,9 +614,9 @@ export interface LinkDeviceParams {
 }
 
 export interface UploadMediaParams {
-  /** Whose uploads these are. */
+  /** The user who owns the uploads. */
   user: string;
-  /** It chooses the size limit. */
+  /** The media type, which determines the size limit. */
   type?: MediaType;
   name?: string;
   /** Such as `image/png`. */
@@ -624,42 +624,42 @@ export interface UploadMediaParams {
 }
 
 export interface FindMediaParams {
-  /** Whose uploads these are. */
+  /** The user who owns the uploads. */
   user: string;
   sha256?: string;
   name?: string;
-  /** `next` of the previous page. */
+  /** The `next` value from the previous page. */
   after?: string;
   limit?: number;
 }
 
 export interface DeleteMediaParams {
-  /** Ends only this id. Other uploads of the same bytes stay. */
+  /** Deletes only this media id. Other uploads of the same content remain available. */
   idOnly?: boolean;
 }
 
 export interface SendParams {
-  /** Any text. Without `id`, the id is derived from `from`, `to` and this key. By default it is random, which covers the client's own retries. */
+  /** Any text. If the body has no `id`, the server derives the message id from `from`, `to` and this key. By default it is random, which covers the client's own retries. */
   idempotencyKey?: string;
   from: string;
   id?: string;
   to: Conversation;
   kind?: Kind;
-  /** Opaque; at most 64 KiB before base64. */
+  /** Opaque data, at most 64 KiB before base64 encoding. */
   payload?: Uint8Array | string;
-  /** One payload per device instead of `payload`, 256 KiB in all. Must name exactly the recipient's devices and all of the sender's. Not for groups. */
+  /** A separate payload for each device, as an alternative to `payload`. The list must contain exactly the recipient's devices and all of the sender's devices. The payloads can be at most 256 KiB in total. Not supported in groups. */
   payloads?: DevicePayload[];
   replyTo?: string;
-  /** The files that the payload points to. */
+  /** The media ids of the files that the payload refers to. */
   media?: string[];
-  /** Members who are notified even if they have muted the group. */
+  /** The mentioned members. They are notified even if they have muted the group. */
   mentions?: string[];
-  /** How long it may wait, such as `3600s`; capped by the server's time to live. */
+  /** How long the message may stay queued, such as `3600s`. The value is capped at the server's `time-to-live` setting. */
   ttl?: string;
   push?: SendPush;
-  /** The group's `epoch` as the sender knows it; 0 checks nothing. It is refused for a user or a channel. */
+  /** The `epoch` that the sender expects the group to have. The value 0 skips the check. The server refuses this field in a message to a user or a channel. */
   epoch?: bigint;
-  /** The seconds of the disappearing timer that an encrypted payload sets, for the group's `timers`. It is ignored without `epoch`. */
+  /** If an encrypted payload sets the disappearing-message timer, pass the timer's duration in seconds here. The server records the value in the group's `timers`. The field is ignored unless `epoch` is also set. */
   timer?: number;
 }
 
@@ -674,7 +674,7 @@ export interface TypingParams {
   conversation: Conversation;
   on?: boolean;
   id?: string;
-  /** The whole text so far of the message `id`, at most 32 KiB. */
+  /** The full text so far of the message that `id` identifies. At most 32 KiB. */
   draft?: string;
 }
 
@@ -682,35 +682,35 @@ export interface PutGroupKeyParams {
   owner: string;
   name?: string;
   description?: string;
-  /** Any text. A media id must exist, and then does not expire. */
+  /** Any text. If the value is a media id, the id must exist. The id does not expire while it is the group's icon. */
   icon?: string;
   whoMaySend?: Who;
   whoMayAdd?: Who;
-  /** Whether members may read the history from before they joined. It is false by default, and then left out. */
+  /** Whether members may read the history from before they joined. The default is false. Responses omit the field when it is false. */
   pastVisible?: boolean;
-  /** An application's own JSON, at most 4 KiB and 16 levels deep. It is replaced as a whole, and `{}` removes it. */
+  /** A JSON object for the application's own use, at most 4 KiB in size and 16 levels deep. A write replaces the whole object. To remove the object, write `{}`. */
   data?: Record<string, unknown>;
-  /** Tells clients to encrypt; the server still accepts plaintext. It never returns to false. True is refused for a channel. */
+  /** Tells clients to encrypt their messages to the group. The server still accepts plaintext. Once the value is true, it cannot be changed back to false. A channel cannot be encrypted. */
   encrypted?: boolean;
   members?: string[];
   type?: PutGroupKeyType;
 }
 
 export interface CreateGroupParams {
-  /** Any text. A later call with the same owner and key returns the same group. By default it is random, which covers the client's own retries. */
+  /** Any text. A later call with the same owner and the same key returns the existing group. By default it is random, which covers the client's own retries. */
   idempotencyKey?: string;
   owner: string;
   name?: string;
   description?: string;
-  /** Any text. A media id must exist, and then does not expire. */
+  /** Any text. If the value is a media id, the id must exist. The id does not expire while it is the group's icon. */
   icon?: string;
   whoMaySend?: Who;
   whoMayAdd?: Who;
-  /** Whether members may read the history from before they joined. It is false by default, and then left out. */
+  /** Whether members may read the history from before they joined. The default is false. Responses omit the field when it is false. */
   pastVisible?: boolean;
-  /** An application's own JSON, at most 4 KiB and 16 levels deep. It is replaced as a whole, and `{}` removes it. */
+  /** A JSON object for the application's own use, at most 4 KiB in size and 16 levels deep. A write replaces the whole object. To remove the object, write `{}`. */
   data?: Record<string, unknown>;
-  /** Tells clients to encrypt; the server still accepts plaintext. It never returns to false. True is refused for a channel. */
+  /** Tells clients to encrypt their messages to the group. The server still accepts plaintext. Once the value is true, it cannot be changed back to false. A channel cannot be encrypted. */
   encrypted?: boolean;
   members?: string[];
   type?: CreateGroupType;
@@ -725,15 +725,15 @@ export interface ListGroupsParams {
 export interface PatchGroupParams {
   name?: string;
   description?: string;
-  /** Any text. A media id must exist, and then does not expire. */
+  /** Any text. If the value is a media id, the id must exist. The id does not expire while it is the group's icon. */
   icon?: string;
   whoMaySend?: Who;
   whoMayAdd?: Who;
-  /** Whether members may read the history from before they joined. It is false by default, and then left out. */
+  /** Whether members may read the history from before they joined. The default is false. Responses omit the field when it is false. */
   pastVisible?: boolean;
-  /** An application's own JSON, at most 4 KiB and 16 levels deep. It is replaced as a whole, and `{}` removes it. */
+  /** A JSON object for the application's own use, at most 4 KiB in size and 16 levels deep. A write replaces the whole object. To remove the object, write `{}`. */
   data?: Record<string, unknown>;
-  /** Tells clients to encrypt; the server still accepts plaintext. It never returns to false. True is refused for a channel. */
+  /** Tells clients to encrypt their messages to the group. The server still accepts plaintext. Once the value is true, it cannot be changed back to false. A channel cannot be encrypted. */
   encrypted?: boolean;
 }
 
@@ -751,12 +751,12 @@ export interface SetMemberParams {
 }
 
 export interface RemoveMemberParams {
-  /** Also bans the user, who need not be a member. With 4,096 bans, the call gets 409. */
+  /** Also bans the user from the group. The user does not have to be a member. If the group already has 4,096 bans, the call returns 409. */
   ban?: boolean;
 }
 
 export interface CreateGroupInviteParams {
-  /** How long the code is valid; above 0 and at most 90 days (`2160h`). */
+  /** How long the code is valid. Must be greater than 0 and at most 90 days (`2160h`). */
   ttl?: string;
 }
 
@@ -766,11 +766,11 @@ export interface JoinGroupParams {
 }
 
 export interface ReadGroupHistoryParams {
-  /** Edits and reactions do not count. */
+  /** The maximum number of messages in the page. Edits and reactions do not count towards this limit. */
   limit?: number;
-  /** A cursor. */
+  /** The `before` cursor from another page. Returns older messages. */
   before?: string;
-  /** A cursor. */
+  /** The `after` cursor from another page. Returns newer messages. */
   after?: string;
   around?: string;
 }

@@ -21,7 +21,7 @@ class ServerClient(BlockingTransport):
         after: str | None = None,
         limit: int | None = None,
     ) -> m.ListUsersResult:
-        """List the users."""
+        """List all users."""
         return self._call(m.ListUsersResult, Request(
             "GET", "/users",
             query={"after": after, "limit": limit},
@@ -38,11 +38,11 @@ class ServerClient(BlockingTransport):
         bot: bool | None = None,
         data: dict[str, Any] | None = None,
     ) -> m.PutUserResult:
-        """Create or change a user. Works in every registration mode, and links no device. Omitted fields are unchanged. With an external identity provider, `password` gets 403.
+        """Create or update a user. The call works in every registration mode, and does not link a device. Fields that you omit keep their current values. If the server uses an external identity provider, setting `password` returns 403.
 
         Args:
-            picture: An opaque id.
-            data: An application's own JSON, at most 4 KiB and 16 levels deep. It is replaced as a whole, and `{}` removes it.
+            picture: An opaque id that identifies the picture.
+            data: A JSON object for the application's own use, at most 4 KiB in size and 16 levels deep. A write replaces the whole object. To remove the object, write `{}`.
         """
         return self._call(m.PutUserResult, Request(
             "PUT", "/users/{id:id}",
@@ -54,7 +54,7 @@ class ServerClient(BlockingTransport):
         self,
         id: str | UUID,
     ) -> m.AccountDetails:
-        """Read a user and its devices."""
+        """Get a user and the user's devices."""
         return self._call(m.AccountDetails, Request(
             "GET", "/users/{id:id}",
             path={"id": id},
@@ -67,11 +67,11 @@ class ServerClient(BlockingTransport):
         media: bool | None = None,
         purge: bool | None = None,
     ) -> None:
-        """Delete a user and its waiting messages.
+        """Delete a user and the user's queued messages.
 
         Args:
-            media: First bans the user and deletes all its uploads. After 503, repeat the call.
-            purge: Also starts a purge of the user's messages and uploads, without a ban. The account may be deleted already. After 503, repeat the call.
+            media: Bans the user and deletes all of the user's uploads before deleting the account. After a 503, retry the call.
+            purge: Also starts a purge, which removes the user's messages and uploads. The user is not banned. This option works even if the account is already deleted. After a 503, retry the call.
         """
         self._call(NoneType, Request(
             "DELETE", "/users/{id:id}",
@@ -85,10 +85,10 @@ class ServerClient(BlockingTransport):
         *,
         until: str | None = None,
     ) -> None:
-        """End a user's sessions and refuse its tokens. It replaces an earlier ban, with its end.
+        """Ban a user. The server closes the user's sessions, and refuses the user's tokens. The new ban replaces any existing ban, including its expiry time.
 
         Args:
-            until: When the ban ends by itself: a time in the future, in RFC 3339. Without it the ban has no end.
+            until: When the ban expires, as a future time in RFC 3339 format. If omitted, the ban never expires.
         """
         self._call(NoneType, Request(
             "PUT", "/users/{id:id}/ban",
@@ -100,7 +100,7 @@ class ServerClient(BlockingTransport):
         self,
         id: str | UUID,
     ) -> None:
-        """Lift a ban."""
+        """Unban a user."""
         self._call(NoneType, Request(
             "DELETE", "/users/{id:id}/ban",
             path={"id": id},
@@ -110,7 +110,7 @@ class ServerClient(BlockingTransport):
         self,
         id: str | UUID,
     ) -> None:
-        """Ban a user, and remove its messages, reactions, status posts and files from the server. Devices keep the encrypted messages that they have received. The account may be deleted already. Repeating the call is safe."""
+        """Ban a user, and purge the user's messages, reactions, status posts and files. The purge removes the user's content from the server. Devices keep the encrypted messages that they have already received. The call works even if the account is already deleted, and is safe to retry."""
         self._call(NoneType, Request(
             "POST", "/users/{id:id}/purge",
             path={"id": id},
@@ -120,7 +120,7 @@ class ServerClient(BlockingTransport):
         self,
         id: str | UUID,
     ) -> m.Purge:
-        """Read the progress of a user's purge."""
+        """Get the progress of a user's purge."""
         return self._call(m.Purge, Request(
             "GET", "/users/{id:id}/purge",
             path={"id": id},
@@ -131,7 +131,7 @@ class ServerClient(BlockingTransport):
         id: str | UUID,
         user: str,
     ) -> None:
-        """Add a contact, to whom the user may write under the rule start-chats."""
+        """Add a contact whom the user may message despite the `start-chats` rule."""
         self._call(NoneType, Request(
             "PUT", "/users/{id:id}/contacts/{user:id}",
             path={"id": id, "user": user},
@@ -160,7 +160,7 @@ class ServerClient(BlockingTransport):
         """List a user's direct chats and groups.
 
         Args:
-            after: The `next` of the previous page.
+            after: The `next` value from the previous page.
             details: Adds `name`, `picture`, `data` and `receipt` to each item.
             unread: Lists only the conversations with unread messages.
         """
@@ -180,12 +180,12 @@ class ServerClient(BlockingTransport):
         after: str | None = None,
         around: str | None = None,
     ) -> m.HistoryPage:
-        """Read a page of history as a user sees it.
+        """Read a page of a conversation's history as a user sees it.
 
         Args:
-            limit: Edits and reactions do not count.
-            before: A cursor.
-            after: A cursor.
+            limit: The maximum number of messages in the page. Edits and reactions do not count towards this limit.
+            before: The `before` cursor from another page. Returns older messages.
+            after: The `after` cursor from another page. Returns newer messages.
         """
         return self._call(m.HistoryPage, Request(
             "GET", "/users/{id:id}/conversations/{conversation:id}/messages",
@@ -203,12 +203,12 @@ class ServerClient(BlockingTransport):
         older_changes: bool | None = None,
         media: bool | None = None,
     ) -> None:
-        """Remove a message for everyone. Any message of the chat or group, whoever wrote it. The user need not be a member, and the group may have been deleted within `time-to-live`.
+        """Remove a message for everyone. The call can remove any message of the direct chat or group, regardless of its author. The user in the path does not have to be a member of the group. The call also works for a group that was deleted less than `time-to-live` ago.
 
         Args:
-            author: The message's author. Another user's message is not removed. If a deleted group no longer knows the id of a plaintext message, its former members get a `delete` in this name.
-            older_changes: Also removes all encrypted edits, reactions, deletions and timers that the author has sent here from an older SDK since the message. The server cannot tell which of them edit it.
-            media: Also deletes the message's files that its author has uploaded. The call gets 409 if the server no longer knows them.
+            author: Removes the message only if this user wrote it. A deleted group may no longer know the id of a plaintext message. In that case, the group's former members receive a `delete` on behalf of this user.
+            older_changes: Also removes every encrypted edit, reaction, deletion and timer change that the author sent to this conversation from an older SDK after the message. The server removes them all because it cannot tell which of them edit the message.
+            media: Also deletes the files that the message refers to, if the message's author uploaded them. The call returns 409 if the server no longer knows which files these are.
         """
         self._call(NoneType, Request(
             "DELETE", "/users/{id:id}/conversations/{conversation:id}/messages/{message}",
@@ -223,7 +223,7 @@ class ServerClient(BlockingTransport):
         device_name: str | None = None,
         replace_oldest: bool | None = None,
     ) -> m.Token:
-        """Link a device without a password. The fields are those of `login`."""
+        """Link a device without a password. The fields have the same meanings as in `login`."""
         return self._call(m.Token, Request(
             "POST", "/users/{id:id}/devices",
             path={"id": id},
@@ -246,7 +246,7 @@ class ServerClient(BlockingTransport):
         id: str | UUID,
         device: int,
     ) -> m.Token:
-        """Get a new token for a device."""
+        """Create a new token for a device."""
         return self._call(m.Token, Request(
             "POST", "/users/{id:id}/devices/{device}/tokens",
             path={"id": id, "device": device},
@@ -256,7 +256,7 @@ class ServerClient(BlockingTransport):
         self,
         id: str | UUID,
     ) -> bytes:
-        """Download all that the server holds about a user."""
+        """Export all data that the server stores about a user."""
         return self._call(bytes, Request(
             "GET", "/users/{id:id}/export",
             path={"id": id},
@@ -271,11 +271,11 @@ class ServerClient(BlockingTransport):
         name: str | None = None,
         content_type: str | None = None,
     ) -> m.Media:
-        """Upload a file. The body is the file, with its own content type, or a form. It must not be empty or compressed. By default a document may have 100 MiB, and any other type 16 MiB.
+        """Upload a file. The body is either the file itself, with the file's content type, or a multipart form. The body must not be empty or compressed. By default, a document can be at most 100 MiB, and a file of any other type at most 16 MiB.
 
         Args:
-            user: Whose uploads these are.
-            type: It chooses the size limit.
+            user: The user who owns the uploads.
+            type: The media type, which determines the size limit.
             content_type: Such as `image/png`.
         """
         return self._call(m.Media, Request(
@@ -297,8 +297,8 @@ class ServerClient(BlockingTransport):
         """List a user's uploads.
 
         Args:
-            user: Whose uploads these are.
-            after: `next` of the previous page.
+            user: The user who owns the uploads.
+            after: The `next` value from the previous page.
         """
         return self._call(m.FindMediaResult, Request(
             "GET", "/media",
@@ -321,10 +321,10 @@ class ServerClient(BlockingTransport):
         *,
         id_only: bool | None = None,
     ) -> None:
-        """Take a file down, with every id of the same bytes.
+        """Take down a file, including every media id with the same content.
 
         Args:
-            id_only: Ends only this id. Other uploads of the same bytes stay.
+            id_only: Deletes only this media id. Other uploads of the same content remain available.
         """
         self._call(NoneType, Request(
             "DELETE", "/media/{id}",
@@ -336,7 +336,7 @@ class ServerClient(BlockingTransport):
         self,
         id: str | UUID,
     ) -> m.CreateMediaLinkResult:
-        """Make a link that needs no token."""
+        """Create a signed download link that needs no token."""
         return self._call(m.CreateMediaLinkResult, Request(
             "POST", "/media/{id}/links",
             path={"id": id},
@@ -346,7 +346,7 @@ class ServerClient(BlockingTransport):
         self,
         id: str | UUID,
     ) -> m.RenewMediaResult:
-        """Restart a media id's time to live. Anyone with the id may renew it. A send renews its own files."""
+        """Reset the time to live of a media id. Anyone who knows a media id can renew it. Sending a message automatically renews the ids of the message's files."""
         return self._call(m.RenewMediaResult, Request(
             "POST", "/media/{id}/renew",
             path={"id": id},
@@ -370,17 +370,17 @@ class ServerClient(BlockingTransport):
         epoch: int | None = None,
         timer: int | None = None,
     ) -> m.Sent:
-        """Send a message as any user. As `POST /v1/messages`, but from device 0 of `from`. All of the sender's devices get a copy. It needs `id` or Idempotency-Key.
+        """Send a message on behalf of any user. The call works like `POST /v1/messages`, but the message comes from device 0 of the user in `from`. Device 0 represents the backend. All of the sender's devices receive a copy. The request must have an `id` or an `Idempotency-Key` header.
 
         Args:
-            idempotency_key: Any text. Without `id`, the id is derived from `from`, `to` and this key. By default it is random, which covers the client's own retries.
-            payload: Opaque; at most 64 KiB before base64.
-            payloads: One payload per device instead of `payload`, 256 KiB in all. Must name exactly the recipient's devices and all of the sender's. Not for groups.
-            media: The files that the payload points to.
-            mentions: Members who are notified even if they have muted the group.
-            ttl: How long it may wait, such as `3600s`; capped by the server's time to live.
-            epoch: The group's `epoch` as the sender knows it; 0 checks nothing. It is refused for a user or a channel.
-            timer: The seconds of the disappearing timer that an encrypted payload sets, for the group's `timers`. It is ignored without `epoch`.
+            idempotency_key: Any text. If the body has no `id`, the server derives the message id from `from`, `to` and this key. By default it is random, which covers the client's own retries.
+            payload: Opaque data, at most 64 KiB before base64 encoding.
+            payloads: A separate payload for each device, as an alternative to `payload`. The list must contain exactly the recipient's devices and all of the sender's devices. The payloads can be at most 256 KiB in total. Not supported in groups.
+            media: The media ids of the files that the payload refers to.
+            mentions: The mentioned members. They are notified even if they have muted the group.
+            ttl: How long the message may stay queued, such as `3600s`. The value is capped at the server's `time-to-live` setting.
+            epoch: The `epoch` that the sender expects the group to have. The value 0 skips the check. The server refuses this field in a message to a user or a channel.
+            timer: If an encrypted payload sets the disappearing-message timer, pass the timer's duration in seconds here. The server records the value in the group's `timers`. The field is ignored unless `epoch` is also set.
         """
         return self._call(m.Sent, Request(
             "POST", "/messages",
@@ -395,7 +395,7 @@ class ServerClient(BlockingTransport):
         after: str | None = None,
         limit: int | None = None,
     ) -> m.ListReportsResult:
-        """List the open or the resolved reports."""
+        """List open or resolved reports."""
         return self._call(m.ListReportsResult, Request(
             "GET", "/reports",
             query={"state": state, "after": after, "limit": limit},
@@ -405,7 +405,7 @@ class ServerClient(BlockingTransport):
         self,
         id: str | UUID,
     ) -> None:
-        """Close a report."""
+        """Resolve a report."""
         self._call(NoneType, Request(
             "POST", "/reports/{id}/resolve",
             path={"id": id},
@@ -420,10 +420,10 @@ class ServerClient(BlockingTransport):
         id: str | UUID | None = None,
         draft: str | None = None,
     ) -> None:
-        """Show typing or a draft as any user. Takes `from` and the fields of the `typing` frame. It is never stored, and a non-member's is dropped.
+        """Send a typing indicator or a draft on behalf of any user. The body has `from` and the fields of the WebSocket `typing` frame. The server never stores a typing indicator or a draft. It drops either one if the conversation is a group and the sender is not a member.
 
         Args:
-            draft: The whole text so far of the message `id`, at most 32 KiB.
+            draft: The full text so far of the message that `id` identifies. At most 32 KiB.
         """
         self._call(NoneType, Request(
             "POST", "/typing",
@@ -446,13 +446,13 @@ class ServerClient(BlockingTransport):
         members: list[str] | None = None,
         type: m.PutGroupKeyType | None = None,
     ) -> m.Group:
-        """Find a group by your own key, or create it. Calls for one key make one group. A group that exists is not changed. In a new one, `whoMayAdd` is `ADMINS` by default.
+        """Get or create a group by its group key. All calls with the same key refer to the same group. If the group already exists, the call does not change it. In a new group, `whoMayAdd` defaults to `ADMINS`.
 
         Args:
-            icon: Any text. A media id must exist, and then does not expire.
-            past_visible: Whether members may read the history from before they joined. It is false by default, and then left out.
-            data: An application's own JSON, at most 4 KiB and 16 levels deep. It is replaced as a whole, and `{}` removes it.
-            encrypted: Tells clients to encrypt; the server still accepts plaintext. It never returns to false. True is refused for a channel.
+            icon: Any text. If the value is a media id, the id must exist. The id does not expire while it is the group's icon.
+            past_visible: Whether members may read the history from before they joined. The default is false. Responses omit the field when it is false.
+            data: A JSON object for the application's own use, at most 4 KiB in size and 16 levels deep. A write replaces the whole object. To remove the object, write `{}`.
+            encrypted: Tells clients to encrypt their messages to the group. The server still accepts plaintext. Once the value is true, it cannot be changed back to false. A channel cannot be encrypted.
         """
         return self._call(m.Group, Request(
             "PUT", "/group-keys/{key}",
@@ -464,7 +464,7 @@ class ServerClient(BlockingTransport):
         self,
         key: str,
     ) -> m.Group:
-        """Find a group by your own key."""
+        """Get a group by its group key."""
         return self._call(m.Group, Request(
             "GET", "/group-keys/{key}",
             path={"key": key},
@@ -486,14 +486,14 @@ class ServerClient(BlockingTransport):
         members: list[str] | None = None,
         type: m.CreateGroupType | None = None,
     ) -> m.Group:
-        """Create a group for an owner. As `POST /v1/groups`, but blocks keep no member out, and `whoMayAdd` is `ADMINS` by default.
+        """Create a group on behalf of its owner. The call works like `POST /v1/groups`, with two differences. Users are added even if they have blocked the owner, and `whoMayAdd` defaults to `ADMINS`.
 
         Args:
-            idempotency_key: Any text. A later call with the same owner and key returns the same group. By default it is random, which covers the client's own retries.
-            icon: Any text. A media id must exist, and then does not expire.
-            past_visible: Whether members may read the history from before they joined. It is false by default, and then left out.
-            data: An application's own JSON, at most 4 KiB and 16 levels deep. It is replaced as a whole, and `{}` removes it.
-            encrypted: Tells clients to encrypt; the server still accepts plaintext. It never returns to false. True is refused for a channel.
+            idempotency_key: Any text. A later call with the same owner and the same key returns the existing group. By default it is random, which covers the client's own retries.
+            icon: Any text. If the value is a media id, the id must exist. The id does not expire while it is the group's icon.
+            past_visible: Whether members may read the history from before they joined. The default is false. Responses omit the field when it is false.
+            data: A JSON object for the application's own use, at most 4 KiB in size and 16 levels deep. A write replaces the whole object. To remove the object, write `{}`.
+            encrypted: Tells clients to encrypt their messages to the group. The server still accepts plaintext. Once the value is true, it cannot be changed back to false. A channel cannot be encrypted.
         """
         return self._call(m.Group, Request(
             "POST", "/groups",
@@ -518,7 +518,7 @@ class ServerClient(BlockingTransport):
         self,
         group: str,
     ) -> m.Group:
-        """Read a group."""
+        """Get a group."""
         return self._call(m.Group, Request(
             "GET", "/groups/{group}",
             path={"group": group},
@@ -537,13 +537,13 @@ class ServerClient(BlockingTransport):
         data: dict[str, Any] | None = None,
         encrypted: bool | None = None,
     ) -> m.Group:
-        """Change a group.
+        """Update a group's settings.
 
         Args:
-            icon: Any text. A media id must exist, and then does not expire.
-            past_visible: Whether members may read the history from before they joined. It is false by default, and then left out.
-            data: An application's own JSON, at most 4 KiB and 16 levels deep. It is replaced as a whole, and `{}` removes it.
-            encrypted: Tells clients to encrypt; the server still accepts plaintext. It never returns to false. True is refused for a channel.
+            icon: Any text. If the value is a media id, the id must exist. The id does not expire while it is the group's icon.
+            past_visible: Whether members may read the history from before they joined. The default is false. Responses omit the field when it is false.
+            data: A JSON object for the application's own use, at most 4 KiB in size and 16 levels deep. A write replaces the whole object. To remove the object, write `{}`.
+            encrypted: Tells clients to encrypt their messages to the group. The server still accepts plaintext. Once the value is true, it cannot be changed back to false. A channel cannot be encrypted.
         """
         return self._call(m.Group, Request(
             "PATCH", "/groups/{group}",
@@ -555,7 +555,7 @@ class ServerClient(BlockingTransport):
         self,
         group: str,
     ) -> None:
-        """Delete a group. It also erases the history of a group that is closed, or whose last member has left."""
+        """Delete a group. The call can also erase the history of a closed group, or of a group whose last member has left."""
         self._call(NoneType, Request(
             "DELETE", "/groups/{group}",
             path={"group": group},
@@ -565,7 +565,7 @@ class ServerClient(BlockingTransport):
         self,
         group: str,
     ) -> m.Group:
-        """Close a group. The group leaves its members' lists, and nobody can write to it. Its members and the backend can still read its history. Repeating the call is safe."""
+        """Close a group. Closing makes a group read-only, and removes the group from its members' lists. The members and the backend can still read the group's history. The call is safe to retry."""
         return self._call(m.Group, Request(
             "POST", "/groups/{group}/close",
             path={"group": group},
@@ -591,7 +591,7 @@ class ServerClient(BlockingTransport):
         *,
         users: list[str] | None = None,
     ) -> m.AddMembersResult:
-        """Add several members. Each user is added as by `PUT .../members/{user}`, but a group gets one event for all. After 429 or 503 some may be members; repeat the call."""
+        """Add several members. The call adds each user in the same way as `PUT .../members/{user}`, but a group produces only one event for all of the users. After a 429 or 503, some of the users may already have been added. Retry the call to add the rest."""
         return self._call(m.AddMembersResult, Request(
             "POST", "/groups/{group}/members",
             path={"group": group},
@@ -605,7 +605,7 @@ class ServerClient(BlockingTransport):
         *,
         role: m.Role | None = None,
     ) -> None:
-        """Add a member, or change a role. `OWNER` hands the group over to a member, and makes the previous owner an admin."""
+        """Add a member, or change a member's role. Setting `role` to `OWNER` transfers ownership to an existing member, and makes the previous owner an admin."""
         self._call(NoneType, Request(
             "PUT", "/groups/{group}/members/{user:id}",
             path={"group": group, "user": user},
@@ -619,10 +619,10 @@ class ServerClient(BlockingTransport):
         *,
         ban: bool | None = None,
     ) -> None:
-        """Remove a member, or the owner. In a closed group, this ends the member's access to the history.
+        """Remove a member or the owner. A member who is removed from a closed group can no longer read the group's history.
 
         Args:
-            ban: Also bans the user, who need not be a member. With 4,096 bans, the call gets 409.
+            ban: Also bans the user from the group. The user does not have to be a member. If the group already has 4,096 bans, the call returns 409.
         """
         self._call(NoneType, Request(
             "DELETE", "/groups/{group}/members/{user:id}",
@@ -634,7 +634,7 @@ class ServerClient(BlockingTransport):
         self,
         group: str,
     ) -> m.GroupInvites:
-        """List invitations."""
+        """List a group's invitations."""
         return self._call(m.GroupInvites, Request(
             "GET", "/groups/{group}/invites",
             path={"group": group},
@@ -649,7 +649,7 @@ class ServerClient(BlockingTransport):
         """Create an invitation.
 
         Args:
-            ttl: How long the code is valid; above 0 and at most 90 days (`2160h`).
+            ttl: How long the code is valid. Must be greater than 0 and at most 90 days (`2160h`).
         """
         return self._call(m.CreateGroupInviteResult, Request(
             "POST", "/groups/{group}/invites",
@@ -672,7 +672,7 @@ class ServerClient(BlockingTransport):
         self,
         group: str,
     ) -> m.GroupBans:
-        """List the banned users."""
+        """List the users who are banned from a group."""
         return self._call(m.GroupBans, Request(
             "GET", "/groups/{group}/bans",
             path={"group": group},
@@ -683,7 +683,7 @@ class ServerClient(BlockingTransport):
         group: str,
         user: str,
     ) -> None:
-        """Lift a ban."""
+        """Unban a user from a group."""
         self._call(NoneType, Request(
             "DELETE", "/groups/{group}/bans/{user:id}",
             path={"group": group, "user": user},
@@ -696,7 +696,7 @@ class ServerClient(BlockingTransport):
         user: str,
         code: str,
     ) -> None:
-        """Redeem an invitation for a user."""
+        """Redeem an invitation on behalf of a user."""
         self._call(NoneType, Request(
             "POST", "/groups/{group}/join",
             path={"group": group},
@@ -712,12 +712,12 @@ class ServerClient(BlockingTransport):
         after: str | None = None,
         around: str | None = None,
     ) -> m.HistoryPage:
-        """Read a page of all the history that a group keeps. It does not matter who is a member, or what members have cleared. Without the setting `history`, pages come from the group's log.
+        """Read a page of a group's complete history. The result does not depend on who is a member, and includes messages that members have cleared from their own view. If the `history` setting is disabled, the server reads the pages from the group's log.
 
         Args:
-            limit: Edits and reactions do not count.
-            before: A cursor.
-            after: A cursor.
+            limit: The maximum number of messages in the page. Edits and reactions do not count towards this limit.
+            before: The `before` cursor from another page. Returns older messages.
+            after: The `after` cursor from another page. Returns newer messages.
         """
         return self._call(m.HistoryPage, Request(
             "GET", "/groups/{group}/history",
@@ -745,7 +745,7 @@ class ServerClient(BlockingTransport):
         *,
         order: int,
     ) -> m.GroupReceiptsResult:
-        """List who received and read any message."""
+        """List the members who have received and read a message."""
         return self._call(m.GroupReceiptsResult, Request(
             "GET", "/groups/{group}/receipts",
             path={"group": group},
@@ -762,7 +762,7 @@ class AsyncServerClient(AsyncTransport):
         after: str | None = None,
         limit: int | None = None,
     ) -> m.ListUsersResult:
-        """List the users."""
+        """List all users."""
         return await self._call(m.ListUsersResult, Request(
             "GET", "/users",
             query={"after": after, "limit": limit},
@@ -779,11 +779,11 @@ class AsyncServerClient(AsyncTransport):
         bot: bool | None = None,
         data: dict[str, Any] | None = None,
     ) -> m.PutUserResult:
-        """Create or change a user. Works in every registration mode, and links no device. Omitted fields are unchanged. With an external identity provider, `password` gets 403.
+        """Create or update a user. The call works in every registration mode, and does not link a device. Fields that you omit keep their current values. If the server uses an external identity provider, setting `password` returns 403.
 
         Args:
-            picture: An opaque id.
-            data: An application's own JSON, at most 4 KiB and 16 levels deep. It is replaced as a whole, and `{}` removes it.
+            picture: An opaque id that identifies the picture.
+            data: A JSON object for the application's own use, at most 4 KiB in size and 16 levels deep. A write replaces the whole object. To remove the object, write `{}`.
         """
         return await self._call(m.PutUserResult, Request(
             "PUT", "/users/{id:id}",
@@ -795,7 +795,7 @@ class AsyncServerClient(AsyncTransport):
         self,
         id: str | UUID,
     ) -> m.AccountDetails:
-        """Read a user and its devices."""
+        """Get a user and the user's devices."""
         return await self._call(m.AccountDetails, Request(
             "GET", "/users/{id:id}",
             path={"id": id},
@@ -808,11 +808,11 @@ class AsyncServerClient(AsyncTransport):
         media: bool | None = None,
         purge: bool | None = None,
     ) -> None:
-        """Delete a user and its waiting messages.
+        """Delete a user and the user's queued messages.
 
         Args:
-            media: First bans the user and deletes all its uploads. After 503, repeat the call.
-            purge: Also starts a purge of the user's messages and uploads, without a ban. The account may be deleted already. After 503, repeat the call.
+            media: Bans the user and deletes all of the user's uploads before deleting the account. After a 503, retry the call.
+            purge: Also starts a purge, which removes the user's messages and uploads. The user is not banned. This option works even if the account is already deleted. After a 503, retry the call.
         """
         await self._call(NoneType, Request(
             "DELETE", "/users/{id:id}",
@@ -826,10 +826,10 @@ class AsyncServerClient(AsyncTransport):
         *,
         until: str | None = None,
     ) -> None:
-        """End a user's sessions and refuse its tokens. It replaces an earlier ban, with its end.
+        """Ban a user. The server closes the user's sessions, and refuses the user's tokens. The new ban replaces any existing ban, including its expiry time.
 
         Args:
-            until: When the ban ends by itself: a time in the future, in RFC 3339. Without it the ban has no end.
+            until: When the ban expires, as a future time in RFC 3339 format. If omitted, the ban never expires.
         """
         await self._call(NoneType, Request(
             "PUT", "/users/{id:id}/ban",
@@ -841,7 +841,7 @@ class AsyncServerClient(AsyncTransport):
         self,
         id: str | UUID,
     ) -> None:
-        """Lift a ban."""
+        """Unban a user."""
         await self._call(NoneType, Request(
             "DELETE", "/users/{id:id}/ban",
             path={"id": id},
@@ -851,7 +851,7 @@ class AsyncServerClient(AsyncTransport):
         self,
         id: str | UUID,
     ) -> None:
-        """Ban a user, and remove its messages, reactions, status posts and files from the server. Devices keep the encrypted messages that they have received. The account may be deleted already. Repeating the call is safe."""
+        """Ban a user, and purge the user's messages, reactions, status posts and files. The purge removes the user's content from the server. Devices keep the encrypted messages that they have already received. The call works even if the account is already deleted, and is safe to retry."""
         await self._call(NoneType, Request(
             "POST", "/users/{id:id}/purge",
             path={"id": id},
@@ -861,7 +861,7 @@ class AsyncServerClient(AsyncTransport):
         self,
         id: str | UUID,
     ) -> m.Purge:
-        """Read the progress of a user's purge."""
+        """Get the progress of a user's purge."""
         return await self._call(m.Purge, Request(
             "GET", "/users/{id:id}/purge",
             path={"id": id},
@@ -872,7 +872,7 @@ class AsyncServerClient(AsyncTransport):
         id: str | UUID,
         user: str,
     ) -> None:
-        """Add a contact, to whom the user may write under the rule start-chats."""
+        """Add a contact whom the user may message despite the `start-chats` rule."""
         await self._call(NoneType, Request(
             "PUT", "/users/{id:id}/contacts/{user:id}",
             path={"id": id, "user": user},
@@ -901,7 +901,7 @@ class AsyncServerClient(AsyncTransport):
         """List a user's direct chats and groups.
 
         Args:
-            after: The `next` of the previous page.
+            after: The `next` value from the previous page.
             details: Adds `name`, `picture`, `data` and `receipt` to each item.
             unread: Lists only the conversations with unread messages.
         """
@@ -921,12 +921,12 @@ class AsyncServerClient(AsyncTransport):
         after: str | None = None,
         around: str | None = None,
     ) -> m.HistoryPage:
-        """Read a page of history as a user sees it.
+        """Read a page of a conversation's history as a user sees it.
 
         Args:
-            limit: Edits and reactions do not count.
-            before: A cursor.
-            after: A cursor.
+            limit: The maximum number of messages in the page. Edits and reactions do not count towards this limit.
+            before: The `before` cursor from another page. Returns older messages.
+            after: The `after` cursor from another page. Returns newer messages.
         """
         return await self._call(m.HistoryPage, Request(
             "GET", "/users/{id:id}/conversations/{conversation:id}/messages",
@@ -944,12 +944,12 @@ class AsyncServerClient(AsyncTransport):
         older_changes: bool | None = None,
         media: bool | None = None,
     ) -> None:
-        """Remove a message for everyone. Any message of the chat or group, whoever wrote it. The user need not be a member, and the group may have been deleted within `time-to-live`.
+        """Remove a message for everyone. The call can remove any message of the direct chat or group, regardless of its author. The user in the path does not have to be a member of the group. The call also works for a group that was deleted less than `time-to-live` ago.
 
         Args:
-            author: The message's author. Another user's message is not removed. If a deleted group no longer knows the id of a plaintext message, its former members get a `delete` in this name.
-            older_changes: Also removes all encrypted edits, reactions, deletions and timers that the author has sent here from an older SDK since the message. The server cannot tell which of them edit it.
-            media: Also deletes the message's files that its author has uploaded. The call gets 409 if the server no longer knows them.
+            author: Removes the message only if this user wrote it. A deleted group may no longer know the id of a plaintext message. In that case, the group's former members receive a `delete` on behalf of this user.
+            older_changes: Also removes every encrypted edit, reaction, deletion and timer change that the author sent to this conversation from an older SDK after the message. The server removes them all because it cannot tell which of them edit the message.
+            media: Also deletes the files that the message refers to, if the message's author uploaded them. The call returns 409 if the server no longer knows which files these are.
         """
         await self._call(NoneType, Request(
             "DELETE", "/users/{id:id}/conversations/{conversation:id}/messages/{message}",
@@ -964,7 +964,7 @@ class AsyncServerClient(AsyncTransport):
         device_name: str | None = None,
         replace_oldest: bool | None = None,
     ) -> m.Token:
-        """Link a device without a password. The fields are those of `login`."""
+        """Link a device without a password. The fields have the same meanings as in `login`."""
         return await self._call(m.Token, Request(
             "POST", "/users/{id:id}/devices",
             path={"id": id},
@@ -987,7 +987,7 @@ class AsyncServerClient(AsyncTransport):
         id: str | UUID,
         device: int,
     ) -> m.Token:
-        """Get a new token for a device."""
+        """Create a new token for a device."""
         return await self._call(m.Token, Request(
             "POST", "/users/{id:id}/devices/{device}/tokens",
             path={"id": id, "device": device},
@@ -997,7 +997,7 @@ class AsyncServerClient(AsyncTransport):
         self,
         id: str | UUID,
     ) -> bytes:
-        """Download all that the server holds about a user."""
+        """Export all data that the server stores about a user."""
         return await self._call(bytes, Request(
             "GET", "/users/{id:id}/export",
             path={"id": id},
@@ -1012,11 +1012,11 @@ class AsyncServerClient(AsyncTransport):
         name: str | None = None,
         content_type: str | None = None,
     ) -> m.Media:
-        """Upload a file. The body is the file, with its own content type, or a form. It must not be empty or compressed. By default a document may have 100 MiB, and any other type 16 MiB.
+        """Upload a file. The body is either the file itself, with the file's content type, or a multipart form. The body must not be empty or compressed. By default, a document can be at most 100 MiB, and a file of any other type at most 16 MiB.
 
         Args:
-            user: Whose uploads these are.
-            type: It chooses the size limit.
+            user: The user who owns the uploads.
+            type: The media type, which determines the size limit.
             content_type: Such as `image/png`.
         """
         return await self._call(m.Media, Request(
@@ -1038,8 +1038,8 @@ class AsyncServerClient(AsyncTransport):
         """List a user's uploads.
 
         Args:
-            user: Whose uploads these are.
-            after: `next` of the previous page.
+            user: The user who owns the uploads.
+            after: The `next` value from the previous page.
         """
         return await self._call(m.FindMediaResult, Request(
             "GET", "/media",
@@ -1062,10 +1062,10 @@ class AsyncServerClient(AsyncTransport):
         *,
         id_only: bool | None = None,
     ) -> None:
-        """Take a file down, with every id of the same bytes.
+        """Take down a file, including every media id with the same content.
 
         Args:
-            id_only: Ends only this id. Other uploads of the same bytes stay.
+            id_only: Deletes only this media id. Other uploads of the same content remain available.
         """
         await self._call(NoneType, Request(
             "DELETE", "/media/{id}",
@@ -1077,7 +1077,7 @@ class AsyncServerClient(AsyncTransport):
         self,
         id: str | UUID,
     ) -> m.CreateMediaLinkResult:
-        """Make a link that needs no token."""
+        """Create a signed download link that needs no token."""
         return await self._call(m.CreateMediaLinkResult, Request(
             "POST", "/media/{id}/links",
             path={"id": id},
@@ -1087,7 +1087,7 @@ class AsyncServerClient(AsyncTransport):
         self,
         id: str | UUID,
     ) -> m.RenewMediaResult:
-        """Restart a media id's time to live. Anyone with the id may renew it. A send renews its own files."""
+        """Reset the time to live of a media id. Anyone who knows a media id can renew it. Sending a message automatically renews the ids of the message's files."""
         return await self._call(m.RenewMediaResult, Request(
             "POST", "/media/{id}/renew",
             path={"id": id},
@@ -1111,17 +1111,17 @@ class AsyncServerClient(AsyncTransport):
         epoch: int | None = None,
         timer: int | None = None,
     ) -> m.Sent:
-        """Send a message as any user. As `POST /v1/messages`, but from device 0 of `from`. All of the sender's devices get a copy. It needs `id` or Idempotency-Key.
+        """Send a message on behalf of any user. The call works like `POST /v1/messages`, but the message comes from device 0 of the user in `from`. Device 0 represents the backend. All of the sender's devices receive a copy. The request must have an `id` or an `Idempotency-Key` header.
 
         Args:
-            idempotency_key: Any text. Without `id`, the id is derived from `from`, `to` and this key. By default it is random, which covers the client's own retries.
-            payload: Opaque; at most 64 KiB before base64.
-            payloads: One payload per device instead of `payload`, 256 KiB in all. Must name exactly the recipient's devices and all of the sender's. Not for groups.
-            media: The files that the payload points to.
-            mentions: Members who are notified even if they have muted the group.
-            ttl: How long it may wait, such as `3600s`; capped by the server's time to live.
-            epoch: The group's `epoch` as the sender knows it; 0 checks nothing. It is refused for a user or a channel.
-            timer: The seconds of the disappearing timer that an encrypted payload sets, for the group's `timers`. It is ignored without `epoch`.
+            idempotency_key: Any text. If the body has no `id`, the server derives the message id from `from`, `to` and this key. By default it is random, which covers the client's own retries.
+            payload: Opaque data, at most 64 KiB before base64 encoding.
+            payloads: A separate payload for each device, as an alternative to `payload`. The list must contain exactly the recipient's devices and all of the sender's devices. The payloads can be at most 256 KiB in total. Not supported in groups.
+            media: The media ids of the files that the payload refers to.
+            mentions: The mentioned members. They are notified even if they have muted the group.
+            ttl: How long the message may stay queued, such as `3600s`. The value is capped at the server's `time-to-live` setting.
+            epoch: The `epoch` that the sender expects the group to have. The value 0 skips the check. The server refuses this field in a message to a user or a channel.
+            timer: If an encrypted payload sets the disappearing-message timer, pass the timer's duration in seconds here. The server records the value in the group's `timers`. The field is ignored unless `epoch` is also set.
         """
         return await self._call(m.Sent, Request(
             "POST", "/messages",
@@ -1136,7 +1136,7 @@ class AsyncServerClient(AsyncTransport):
         after: str | None = None,
         limit: int | None = None,
     ) -> m.ListReportsResult:
-        """List the open or the resolved reports."""
+        """List open or resolved reports."""
         return await self._call(m.ListReportsResult, Request(
             "GET", "/reports",
             query={"state": state, "after": after, "limit": limit},
@@ -1146,7 +1146,7 @@ class AsyncServerClient(AsyncTransport):
         self,
         id: str | UUID,
     ) -> None:
-        """Close a report."""
+        """Resolve a report."""
         await self._call(NoneType, Request(
             "POST", "/reports/{id}/resolve",
             path={"id": id},
@@ -1161,10 +1161,10 @@ class AsyncServerClient(AsyncTransport):
         id: str | UUID | None = None,
         draft: str | None = None,
     ) -> None:
-        """Show typing or a draft as any user. Takes `from` and the fields of the `typing` frame. It is never stored, and a non-member's is dropped.
+        """Send a typing indicator or a draft on behalf of any user. The body has `from` and the fields of the WebSocket `typing` frame. The server never stores a typing indicator or a draft. It drops either one if the conversation is a group and the sender is not a member.
 
         Args:
-            draft: The whole text so far of the message `id`, at most 32 KiB.
+            draft: The full text so far of the message that `id` identifies. At most 32 KiB.
         """
         await self._call(NoneType, Request(
             "POST", "/typing",
@@ -1187,13 +1187,13 @@ class AsyncServerClient(AsyncTransport):
         members: list[str] | None = None,
         type: m.PutGroupKeyType | None = None,
     ) -> m.Group:
-        """Find a group by your own key, or create it. Calls for one key make one group. A group that exists is not changed. In a new one, `whoMayAdd` is `ADMINS` by default.
+        """Get or create a group by its group key. All calls with the same key refer to the same group. If the group already exists, the call does not change it. In a new group, `whoMayAdd` defaults to `ADMINS`.
 
         Args:
-            icon: Any text. A media id must exist, and then does not expire.
-            past_visible: Whether members may read the history from before they joined. It is false by default, and then left out.
-            data: An application's own JSON, at most 4 KiB and 16 levels deep. It is replaced as a whole, and `{}` removes it.
-            encrypted: Tells clients to encrypt; the server still accepts plaintext. It never returns to false. True is refused for a channel.
+            icon: Any text. If the value is a media id, the id must exist. The id does not expire while it is the group's icon.
+            past_visible: Whether members may read the history from before they joined. The default is false. Responses omit the field when it is false.
+            data: A JSON object for the application's own use, at most 4 KiB in size and 16 levels deep. A write replaces the whole object. To remove the object, write `{}`.
+            encrypted: Tells clients to encrypt their messages to the group. The server still accepts plaintext. Once the value is true, it cannot be changed back to false. A channel cannot be encrypted.
         """
         return await self._call(m.Group, Request(
             "PUT", "/group-keys/{key}",
@@ -1205,7 +1205,7 @@ class AsyncServerClient(AsyncTransport):
         self,
         key: str,
     ) -> m.Group:
-        """Find a group by your own key."""
+        """Get a group by its group key."""
         return await self._call(m.Group, Request(
             "GET", "/group-keys/{key}",
             path={"key": key},
@@ -1227,14 +1227,14 @@ class AsyncServerClient(AsyncTransport):
         members: list[str] | None = None,
         type: m.CreateGroupType | None = None,
     ) -> m.Group:
-        """Create a group for an owner. As `POST /v1/groups`, but blocks keep no member out, and `whoMayAdd` is `ADMINS` by default.
+        """Create a group on behalf of its owner. The call works like `POST /v1/groups`, with two differences. Users are added even if they have blocked the owner, and `whoMayAdd` defaults to `ADMINS`.
 
         Args:
-            idempotency_key: Any text. A later call with the same owner and key returns the same group. By default it is random, which covers the client's own retries.
-            icon: Any text. A media id must exist, and then does not expire.
-            past_visible: Whether members may read the history from before they joined. It is false by default, and then left out.
-            data: An application's own JSON, at most 4 KiB and 16 levels deep. It is replaced as a whole, and `{}` removes it.
-            encrypted: Tells clients to encrypt; the server still accepts plaintext. It never returns to false. True is refused for a channel.
+            idempotency_key: Any text. A later call with the same owner and the same key returns the existing group. By default it is random, which covers the client's own retries.
+            icon: Any text. If the value is a media id, the id must exist. The id does not expire while it is the group's icon.
+            past_visible: Whether members may read the history from before they joined. The default is false. Responses omit the field when it is false.
+            data: A JSON object for the application's own use, at most 4 KiB in size and 16 levels deep. A write replaces the whole object. To remove the object, write `{}`.
+            encrypted: Tells clients to encrypt their messages to the group. The server still accepts plaintext. Once the value is true, it cannot be changed back to false. A channel cannot be encrypted.
         """
         return await self._call(m.Group, Request(
             "POST", "/groups",
@@ -1259,7 +1259,7 @@ class AsyncServerClient(AsyncTransport):
         self,
         group: str,
     ) -> m.Group:
-        """Read a group."""
+        """Get a group."""
         return await self._call(m.Group, Request(
             "GET", "/groups/{group}",
             path={"group": group},
@@ -1278,13 +1278,13 @@ class AsyncServerClient(AsyncTransport):
         data: dict[str, Any] | None = None,
         encrypted: bool | None = None,
     ) -> m.Group:
-        """Change a group.
+        """Update a group's settings.
 
         Args:
-            icon: Any text. A media id must exist, and then does not expire.
-            past_visible: Whether members may read the history from before they joined. It is false by default, and then left out.
-            data: An application's own JSON, at most 4 KiB and 16 levels deep. It is replaced as a whole, and `{}` removes it.
-            encrypted: Tells clients to encrypt; the server still accepts plaintext. It never returns to false. True is refused for a channel.
+            icon: Any text. If the value is a media id, the id must exist. The id does not expire while it is the group's icon.
+            past_visible: Whether members may read the history from before they joined. The default is false. Responses omit the field when it is false.
+            data: A JSON object for the application's own use, at most 4 KiB in size and 16 levels deep. A write replaces the whole object. To remove the object, write `{}`.
+            encrypted: Tells clients to encrypt their messages to the group. The server still accepts plaintext. Once the value is true, it cannot be changed back to false. A channel cannot be encrypted.
         """
         return await self._call(m.Group, Request(
             "PATCH", "/groups/{group}",
@@ -1296,7 +1296,7 @@ class AsyncServerClient(AsyncTransport):
         self,
         group: str,
     ) -> None:
-        """Delete a group. It also erases the history of a group that is closed, or whose last member has left."""
+        """Delete a group. The call can also erase the history of a closed group, or of a group whose last member has left."""
         await self._call(NoneType, Request(
             "DELETE", "/groups/{group}",
             path={"group": group},
@@ -1306,7 +1306,7 @@ class AsyncServerClient(AsyncTransport):
         self,
         group: str,
     ) -> m.Group:
-        """Close a group. The group leaves its members' lists, and nobody can write to it. Its members and the backend can still read its history. Repeating the call is safe."""
+        """Close a group. Closing makes a group read-only, and removes the group from its members' lists. The members and the backend can still read the group's history. The call is safe to retry."""
         return await self._call(m.Group, Request(
             "POST", "/groups/{group}/close",
             path={"group": group},
@@ -1332,7 +1332,7 @@ class AsyncServerClient(AsyncTransport):
         *,
         users: list[str] | None = None,
     ) -> m.AddMembersResult:
-        """Add several members. Each user is added as by `PUT .../members/{user}`, but a group gets one event for all. After 429 or 503 some may be members; repeat the call."""
+        """Add several members. The call adds each user in the same way as `PUT .../members/{user}`, but a group produces only one event for all of the users. After a 429 or 503, some of the users may already have been added. Retry the call to add the rest."""
         return await self._call(m.AddMembersResult, Request(
             "POST", "/groups/{group}/members",
             path={"group": group},
@@ -1346,7 +1346,7 @@ class AsyncServerClient(AsyncTransport):
         *,
         role: m.Role | None = None,
     ) -> None:
-        """Add a member, or change a role. `OWNER` hands the group over to a member, and makes the previous owner an admin."""
+        """Add a member, or change a member's role. Setting `role` to `OWNER` transfers ownership to an existing member, and makes the previous owner an admin."""
         await self._call(NoneType, Request(
             "PUT", "/groups/{group}/members/{user:id}",
             path={"group": group, "user": user},
@@ -1360,10 +1360,10 @@ class AsyncServerClient(AsyncTransport):
         *,
         ban: bool | None = None,
     ) -> None:
-        """Remove a member, or the owner. In a closed group, this ends the member's access to the history.
+        """Remove a member or the owner. A member who is removed from a closed group can no longer read the group's history.
 
         Args:
-            ban: Also bans the user, who need not be a member. With 4,096 bans, the call gets 409.
+            ban: Also bans the user from the group. The user does not have to be a member. If the group already has 4,096 bans, the call returns 409.
         """
         await self._call(NoneType, Request(
             "DELETE", "/groups/{group}/members/{user:id}",
@@ -1375,7 +1375,7 @@ class AsyncServerClient(AsyncTransport):
         self,
         group: str,
     ) -> m.GroupInvites:
-        """List invitations."""
+        """List a group's invitations."""
         return await self._call(m.GroupInvites, Request(
             "GET", "/groups/{group}/invites",
             path={"group": group},
@@ -1390,7 +1390,7 @@ class AsyncServerClient(AsyncTransport):
         """Create an invitation.
 
         Args:
-            ttl: How long the code is valid; above 0 and at most 90 days (`2160h`).
+            ttl: How long the code is valid. Must be greater than 0 and at most 90 days (`2160h`).
         """
         return await self._call(m.CreateGroupInviteResult, Request(
             "POST", "/groups/{group}/invites",
@@ -1413,7 +1413,7 @@ class AsyncServerClient(AsyncTransport):
         self,
         group: str,
     ) -> m.GroupBans:
-        """List the banned users."""
+        """List the users who are banned from a group."""
         return await self._call(m.GroupBans, Request(
             "GET", "/groups/{group}/bans",
             path={"group": group},
@@ -1424,7 +1424,7 @@ class AsyncServerClient(AsyncTransport):
         group: str,
         user: str,
     ) -> None:
-        """Lift a ban."""
+        """Unban a user from a group."""
         await self._call(NoneType, Request(
             "DELETE", "/groups/{group}/bans/{user:id}",
             path={"group": group, "user": user},
@@ -1437,7 +1437,7 @@ class AsyncServerClient(AsyncTransport):
         user: str,
         code: str,
     ) -> None:
-        """Redeem an invitation for a user."""
+        """Redeem an invitation on behalf of a user."""
         await self._call(NoneType, Request(
             "POST", "/groups/{group}/join",
             path={"group": group},
@@ -1453,12 +1453,12 @@ class AsyncServerClient(AsyncTransport):
         after: str | None = None,
         around: str | None = None,
     ) -> m.HistoryPage:
-        """Read a page of all the history that a group keeps. It does not matter who is a member, or what members have cleared. Without the setting `history`, pages come from the group's log.
+        """Read a page of a group's complete history. The result does not depend on who is a member, and includes messages that members have cleared from their own view. If the `history` setting is disabled, the server reads the pages from the group's log.
 
         Args:
-            limit: Edits and reactions do not count.
-            before: A cursor.
-            after: A cursor.
+            limit: The maximum number of messages in the page. Edits and reactions do not count towards this limit.
+            before: The `before` cursor from another page. Returns older messages.
+            after: The `after` cursor from another page. Returns newer messages.
         """
         return await self._call(m.HistoryPage, Request(
             "GET", "/groups/{group}/history",
@@ -1486,7 +1486,7 @@ class AsyncServerClient(AsyncTransport):
         *,
         order: int,
     ) -> m.GroupReceiptsResult:
-        """List who received and read any message."""
+        """List the members who have received and read a message."""
         return await self._call(m.GroupReceiptsResult, Request(
             "GET", "/groups/{group}/receipts",
             path={"group": group},

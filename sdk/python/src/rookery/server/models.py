@@ -17,7 +17,7 @@ class Account(Model):
     created_at: datetime
     banned: bool
     banned_until: datetime | None = None
-    """Only if the ban ends by itself."""
+    """When the ban expires. Present only for a temporary ban."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -40,7 +40,7 @@ class AccountDevice(Model):
     last_seen: datetime
     online: bool
     waiting: int
-    """Entries that it has not acked."""
+    """The number of entries that the device has not acked."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -51,11 +51,11 @@ class AccountDetails(Model):
     about: str | None = None
     bot: bool = False
     data: dict[str, Any] | None = None
-    """An application's own JSON, at most 4 KiB and 16 levels deep. It is replaced as a whole, and `{}` removes it."""
+    """A JSON object for the application's own use, at most 4 KiB in size and 16 levels deep. A write replaces the whole object. To remove the object, write `{}`."""
     created_at: datetime
     banned: bool
     banned_until: datetime | None = None
-    """Only if the ban ends by itself."""
+    """When the ban expires. Present only for a temporary ban."""
     has_password: bool
     mailbox_entries: int
     mailbox_bytes: int
@@ -71,14 +71,14 @@ PurgeState = Literal["RUNNING", "DONE"]
 class Purge(Model):
     state: PurgeState
     removed: int
-    """Messages, reactions, status posts and files so far. After a crash it may be too low."""
+    """The number of messages, reactions, status posts and files removed so far. After a crash, the number can be too low."""
     warning: str | None = None
-    """Present if an earlier account had this id, because its messages stay."""
+    """Present if an earlier account had the same user id. The purge does not remove the earlier account's messages."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Conversation(Model):
-    """The other party, from the reader's side. It has one of its fields."""
+    """Identifies a conversation: either the other user in a direct chat, or a group. It has one of its fields."""
     user: str | None = None
     group: str | None = None
 
@@ -87,7 +87,7 @@ class Conversation(Model):
 class Sender(Model):
     user: str
     device: int | None = None
-    """Omitted for device 0, which is the server API."""
+    """Omitted if the message was sent through the server API (device 0)."""
 
 
 Kind = Literal["TEXT", "IMAGE", "VIDEO", "AUDIO", "DOCUMENT", "LOCATION", "CONTACT", "STATUS", "ENCRYPTED", "CONTROL", "CUSTOM"]
@@ -95,9 +95,9 @@ Kind = Literal["TEXT", "IMAGE", "VIDEO", "AUDIO", "DOCUMENT", "LOCATION", "CONTA
 
 @dataclass(frozen=True, kw_only=True)
 class Lifetime(Model):
-    """The chat's disappearing timer when the server accepted a plaintext message. Absent if the chat never had one, and in the history."""
+    """The chat's disappearing-message timer at the time when the server accepted a plaintext message. Absent if the chat has never had a timer. Messages that are read from the history do not have this field."""
     seconds: int | None = None
-    """Absent if the timer was turned off."""
+    """The timer's duration. Absent if the timer was turned off."""
     time: int
     """The time of the message that set the timer."""
 
@@ -113,20 +113,20 @@ class Message(Model):
     kind: Kind
     reply_to: str | None = None
     removed_by: str | None = None
-    """In a `delete` that the server has made: the user who removed the message, or `*` for the backend."""
+    """The user who removed the message, or `*` if the backend removed it. Present only in a `delete` that the server generated."""
     expires: int | None = None
-    """In a mailbox: the end of the sender's `ttl`, in the form of `time`."""
+    """When the sender's `ttl` expires, in the same format as `time`. Present only for a message in a mailbox."""
     first_device: int | None = None
-    """In a direct message from device 0, if the sender's name has had an earlier owner: this owner's first device."""
+    """The id of the first device of the sender's account. Present only in a direct message from device 0, and only if an earlier account had the same user id."""
     lifetime: Lifetime | None = None
     mentions: list[str] = field(default_factory=list)
-    """User ids, or `*key` if the message has passed the hook or the rules only as a key, or `*restricted` if it is encrypted and its sender may only react and delete."""
+    """The ids of the mentioned users, or a marker that the server adds. The marker `*key` means that the message bypassed the before-send hook or the server's rules because it was sent as an encryption key. The marker `*restricted` means that the message is encrypted, and that its sender is allowed only to react and delete."""
     payload: bytes | None = field(default=None, repr=False)
-    """This device's own payload, if the sender gave one per device."""
+    """The payload. If the sender provided a separate payload for each device, this is the payload for this device."""
 
 
 Who = Literal["EVERYONE", "ADMINS"]
-"""`ADMINS` includes the owner. A new group has `EVERYONE`, but `whoMayAdd` is `ADMINS` if a backend creates it."""
+"""`ADMINS` includes the owner. The default for a new group is `EVERYONE`. If a backend creates the group, `whoMayAdd` defaults to `ADMINS`."""
 
 
 Role = Literal["OWNER", "ADMIN", "MEMBER"]
@@ -137,31 +137,31 @@ class Member(Model):
     user: str
     role: Role
     epoch: int | None = None
-    """The group's epoch when this member joined, or when its devices or keys may last have changed. Absent unless the group is encrypted."""
+    """The group's epoch when this member joined, or when the member's devices or keys last changed or may have changed. Present only in an encrypted group."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class GroupSettings(Model):
-    """All settings of a group. An empty text is omitted."""
+    """All settings of a group. A setting whose value is an empty string is omitted."""
     name: str | None = None
     description: str | None = None
     icon: str | None = None
-    """Any text. A media id must exist, and then does not expire."""
+    """Any text. If the value is a media id, the id must exist. The id does not expire while it is the group's icon."""
     who_may_send: Who
     who_may_add: Who
     data_json: str | None = None
     """The group's `data` as JSON text."""
     past_visible: bool = False
-    """Whether members may read the history from before they joined. It is false by default, and then left out."""
+    """Whether members may read the history from before they joined. The default is false. Responses omit the field when it is false."""
     members: list[Member] = field(default_factory=list)
-    """Only in `created`."""
+    """Present only in a `created` event."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class MembersAdded(Model):
     users: list[str] = field(default_factory=list)
     roles: dict[str, Role] | None = None
-    """By user, for roles other than `MEMBER`."""
+    """The role of each added user whose role is not `MEMBER`, keyed by user id."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -176,15 +176,15 @@ class RolesChanged(Model):
 
 @dataclass(frozen=True, kw_only=True)
 class GroupEvent(Model):
-    """A change of a group. It has one of `created`, `added`, `removed`, `roleChanged`, `updated` and `deleted`."""
+    """A change to a group. The event has one of the fields `created`, `added`, `removed`, `roleChanged`, `updated` and `deleted`."""
     channel: bool = False
-    """Set for a channel. Its events in a mailbox concern that user only, and are the only ones without `order`."""
+    """True if the group is a channel. A channel's event in a user's mailbox concerns only that user, and has no `order`. All other group events have an `order`."""
     seq: int | None = None
     group: str
     order: int | None = None
     time: int
     by: str | None = None
-    """Who made the change. Omitted when a backend made it or the server chose a new owner."""
+    """The user who made the change. Omitted if a backend made the change, or if the server chose a new owner."""
     created: GroupSettings | None = None
     added: MembersAdded | None = None
     removed: MembersRemoved | None = None
@@ -192,7 +192,7 @@ class GroupEvent(Model):
     updated: GroupSettings | None = None
     deleted: dict[str, Any] | None = None
     closed: bool = False
-    """Set beside `deleted` if the group was closed, and can still be read."""
+    """Set together with `deleted` if the group was closed rather than deleted. A closed group can still be read."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -206,16 +206,16 @@ class Post(Model):
     kind: Kind
     reply_to: str | None = None
     removed_by: str | None = None
-    """In a `delete` that the server has made: the user who removed the message, or `*` for the backend."""
+    """The user who removed the message, or `*` if the backend removed it. Present only in a `delete` that the server generated."""
     mentions: list[str] = field(default_factory=list)
-    """Members who are notified even if they have muted the group."""
+    """The mentioned members. They are notified even if they have muted the group."""
     lifetime: Lifetime | None = None
     payload: bytes | None = field(default=None, repr=False)
 
 
 @dataclass(frozen=True, kw_only=True)
 class HistoryFrame(Model):
-    """An entry of a history or of a group's log, as a server frame without `seq`. It has one of its fields."""
+    """An entry in a conversation's history or in a group's log. It has the form of a server frame, but has no `seq`. It has one of its fields."""
     deliver: Message | None = None
     group_event: GroupEvent | None = None
     post: Post | None = None
@@ -229,7 +229,7 @@ class OrderRange(Model):
 
 @dataclass(frozen=True, kw_only=True)
 class ListedReceipt(Model):
-    """With `details`, the last receipt for the user's own messages. Absent if there was none."""
+    """The most recent receipt for the user's own messages. Present only if you set `details` and there has been a receipt."""
     delivered_up_to: int
     read_up_to: int
     undelivered: list[OrderRange] = field(default_factory=list)
@@ -241,23 +241,23 @@ class ConversationSummary(Model):
     time: int
     """The time of the last message."""
     order: int
-    """Reading up to it makes `unread` 0."""
+    """Mark the conversation as read up to this `order` to reset `unread` to 0."""
     read_up_to: int | None = None
-    """How far the user has read. Absent if that is 0."""
+    """The `order` up to which the user has read. Absent if the value is 0."""
     unread: int
     muted: bool
     muted_until: datetime | None = None
-    """Absent if the mute has no end."""
+    """When the mute expires. Absent if the mute never expires."""
     accepted: bool = False
-    """The user has read or written in this direct conversation."""
+    """True if the user has read or sent a message in this direct chat."""
     last: HistoryFrame | None = None
-    """With history, the newest message, with its edit applied."""
+    """The newest message, with its edit applied. Present only if history is enabled."""
     name: str | None = None
-    """With `details`, the name of the user or group."""
+    """The name of the user or group. Present only if you set `details`."""
     picture: str | None = None
-    """With `details`, the user's picture or the group's icon."""
+    """The user's picture or the group's icon. Present only if you set `details`."""
     data: dict[str, Any] | None = None
-    """An application's own JSON, at most 4 KiB and 16 levels deep. It is replaced as a whole, and `{}` removes it."""
+    """A JSON object for the application's own use, at most 4 KiB in size and 16 levels deep. A write replaces the whole object. To remove the object, write `{}`."""
     receipt: ListedReceipt | None = None
 
 
@@ -265,19 +265,19 @@ class ConversationSummary(Model):
 class Conversations(Model):
     conversations: list[ConversationSummary]
     next: str
-    """The `after` of the next page."""
+    """Pass this value as `after` to get the next page."""
     end: bool
     unread_total: int | None = None
-    """The sum of `unread` over all conversations, muted ones too. With over 256 conversations, a later page's sum may be 10 seconds old."""
+    """The sum of `unread` over all conversations, including muted conversations. If the user has more than 256 conversations, the sum on later pages can be up to 10 seconds out of date."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class HistoryPage(Model):
     messages: list[HistoryFrame]
     before: str | None = None
-    """The cursor to older messages, if there are any."""
+    """The cursor for older messages. Absent if there are no older messages."""
     after: str | None = None
-    """The cursor to newer messages, if there are any."""
+    """The cursor for newer messages. Absent if there are no newer messages."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -287,9 +287,9 @@ class Token(Model):
     token: str = field(repr=False)
     expires_at: datetime
     refresh_token: str | None = field(default=None, repr=False)
-    """Given once: at login, or at the first renewal by password or issuer token of a device that has none."""
+    """Returned only once, at login. A device without a refresh token gets one the first time that it renews its token with a password or an issuer token."""
     server_id: str | None = None
-    """Names this server, also after a restore. Pass it on to the client."""
+    """Identifies this server, and stays the same after a restore. A backend should pass the value on to the client."""
 
 
 MediaType = Literal["image", "video", "audio", "document"]
@@ -341,9 +341,9 @@ class Sent(Model):
     order: int
     time: int
     duplicate: bool = False
-    """True if the id was accepted earlier."""
+    """True if the server had already accepted a message with this id."""
     payload: bytes | None = field(default=None, repr=False)
-    """What the recipients get, if the before-send hook rewrote it."""
+    """The payload that the recipients get. Present only if the before-send hook changed the payload."""
 
 
 ListReportsState = Literal["open", "resolved"]
@@ -355,7 +355,7 @@ class ReportedMessage(Model):
     kind: Kind | None = None
     payload: bytes | None = field(default=None, repr=False)
     matches: bool | None = None
-    """Whether the reported user wrote this, by the server's copy at the time of the report. It is absent if the server had no plaintext."""
+    """True if the server's own copy confirmed, at the time of the report, that the reported user wrote this message. Absent if the server had no plaintext copy."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -368,9 +368,9 @@ class Report(Model):
     reason: str
     conversation: Conversation | None = None
     messages: list[ReportedMessage]
-    """The reporter's copies, decrypted if the chat is encrypted."""
+    """The reporter's copies of the reported messages. If the chat is encrypted, the copies are decrypted."""
     notice: str
-    """Says that the messages come from the reporter, and are not proof."""
+    """A notice that the messages were supplied by the reporter, and are not proof."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -389,20 +389,20 @@ GroupType = Literal["GROUP", "CHANNEL"]
 @dataclass(frozen=True, kw_only=True)
 class TimerChange(Model):
     seconds: int
-    """0 turns the timer off."""
+    """The timer's duration. The value 0 turns the timer off."""
     time: int
-    """The time of the message that set it."""
+    """The time of the message that set the timer."""
 
 
 NotAddedCode = Literal["not_found", "permission_denied", "failed_precondition", "rate_limited"]
-"""The error that adding the user would get. A repeated call has it only for a group key, if the user still cannot be added."""
+"""The error code for adding this user. When a call to create a group is retried, the code is present only if the call uses a group key and the user still cannot be added."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class NotAdded(Model):
     user: str
     code: NotAddedCode | None = None
-    """The error that adding the user would get. A repeated call has it only for a group key, if the user still cannot be added."""
+    """The error code for adding this user. When a call to create a group is retried, the code is present only if the call uses a group key and the user still cannot be added."""
     reason: str | None = None
 
 
@@ -412,34 +412,34 @@ class Group(Model):
     name: str
     description: str
     icon: str
-    """Any text. A media id must exist, and then does not expire."""
+    """Any text. If the value is a media id, the id must exist. The id does not expire while it is the group's icon."""
     type: GroupType
     who_may_send: Who
     who_may_add: Who
     past_visible: bool = False
-    """Whether members may read the history from before they joined. It is false by default, and then left out."""
+    """Whether members may read the history from before they joined. The default is false. Responses omit the field when it is false."""
     data: dict[str, Any] | None = None
-    """An application's own JSON, at most 4 KiB and 16 levels deep. It is replaced as a whole, and `{}` removes it."""
+    """A JSON object for the application's own use, at most 4 KiB in size and 16 levels deep. A write replaces the whole object. To remove the object, write `{}`."""
     key: str | None = None
-    """The application's key. Only for a backend."""
+    """The group key, which is the application's own identifier for the group. Returned only to a backend."""
     closed: bool = False
-    """Set once a backend has closed the group. A change then gets 409 with the reason `group_closed`, except a backend's removal of a member."""
+    """True if a backend has closed the group. Changes to a closed group return 409 with the reason `group_closed`, except that a backend can still remove members."""
     member_count: int
-    """Only a closed group can have none."""
+    """The number of members. It can be 0 only in a closed group."""
     order: int
-    """The order of the last message or event."""
+    """The `order` of the last message or event."""
     encrypted: bool = False
-    """Absent where `epoch` is."""
+    """Absent for a channel."""
     epoch: int | None = None
-    """Rises when the members change and, in an encrypted group, when their devices or keys do. Absent for a channel."""
+    """A counter that increases when the members change. In an encrypted group, it also increases when a member's devices or keys change. Absent for a channel."""
     admin_count: int | None = None
-    """The admins of a channel besides its owner, if it has any. Only for the owner and a backend."""
+    """The number of a channel's admins, not counting the owner. Absent if there are none. Returned only to the owner and to a backend."""
     timers: list[TimerChange] = field(default_factory=list)
-    """Absent if there were none."""
+    """Absent if the group has never had a timer."""
     role: Role | None = None
-    """Your own. A backend has none."""
+    """Your role in the group. A backend has no role."""
     not_added: list[NotAdded] = field(default_factory=list)
-    """Only in the response to a creation, also a repeated one. The requested users who are not members."""
+    """The requested users who are not members. Returned only by a call that creates a group, including a retry of that call."""
 
 
 CreateGroupType = Literal["GROUP", "CHANNEL"]
@@ -449,7 +449,7 @@ CreateGroupType = Literal["GROUP", "CHANNEL"]
 class ListGroupsResult(Model):
     groups: list[Group]
     quarantined: list[str] = field(default_factory=list)
-    """Groups of this page that are out of service, and therefore not in `groups`. Absent if there are none."""
+    """The groups that are missing from this page because they are quarantined (taken out of service). Absent if there are none."""
     next: str
     end: bool
 
@@ -469,9 +469,9 @@ class AddMembersResult(Model):
 @dataclass(frozen=True, kw_only=True)
 class GroupInvite(Model):
     id: str
-    """Revokes the invitation. Nobody can join with it."""
+    """Use this id to revoke the invitation. The id cannot be used to join the group."""
     by: str
-    """Its author. Empty for the server API."""
+    """The user who created the invitation. Empty if it was created through the server API."""
     expires_at: datetime
 
 
@@ -506,7 +506,7 @@ class GroupReceiptsResult(Model):
 
 
 ProblemCode = Literal["invalid_argument", "unauthenticated", "permission_denied", "not_found", "already_exists", "failed_precondition", "payload_too_large", "mailbox_full", "rate_limited", "unavailable", "internal"]
-"""The list may grow; treat an unknown one by `retryable`."""
+"""The error code. Later versions may add codes. If you do not recognise a code, use `retryable` to decide whether to retry."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -525,38 +525,38 @@ class LinkedDevice(Model):
 
 @dataclass(frozen=True, kw_only=True)
 class Problem(Model):
-    """RFC 9457, with the protocol's error fields."""
+    """An error in the format of RFC 9457, extended with the error fields of Rookery's protocol."""
     type: str
     title: str
     status: int
     detail: str | None = None
-    """For people; names the field at fault."""
+    """A human-readable explanation. If a field is invalid, the text identifies that field."""
     code: ProblemCode
-    """The list may grow; treat an unknown one by `retryable`."""
+    """The error code. Later versions may add codes. If you do not recognise a code, use `retryable` to decide whether to retry."""
     reason: str | None = None
-    """Narrows the code."""
+    """A more specific cause than `code`."""
     retryable: bool
     retry_after_ms: int | None = None
     missing: list[Device] = field(default_factory=list)
     extra: list[Device] = field(default_factory=list)
     devices: list[LinkedDevice] = field(default_factory=list)
-    """The linked devices, with `too_many_devices`."""
+    """The user's linked devices. Present if the reason is `too_many_devices`."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class WebhookSender(Model):
     user: str
     device: int | None = None
-    """0 is the server API. Absent in a receipt."""
+    """The value 0 means the server API. Absent in a receipt."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class WebhookRecipient(Model):
-    """It has one of its fields."""
+    """The recipient. Only one of the fields is set."""
     user: str | None = None
     group: str | None = None
     status: bool = False
-    """A status post, which only the before-send hook gets."""
+    """True for a status post. Only the before-send hook receives status posts."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -577,18 +577,18 @@ class WebhookMessage(Model):
     kind: Kind
     payload: bytes = field(repr=False)
     payloads: list[WebhookPayload] = field(default_factory=list)
-    """Each replaces `payload` for one device."""
+    """Per-device payloads. Each item replaces `payload` for one device."""
     reply_to: str | None = None
     media: list[str] = field(default_factory=list)
-    """The files that the payload points to."""
+    """The media ids of the files that the payload refers to."""
     mentions: list[str] = field(default_factory=list)
-    """User ids, or `*key` if the message has passed the hook or the rules only as a key, or `*restricted` if it is encrypted and its sender may only react and delete."""
+    """The ids of the mentioned users, or a marker that the server adds. The marker `*key` means that the message bypassed the before-send hook or the server's rules because it was sent as an encryption key. The marker `*restricted` means that the message is encrypted, and that its sender is allowed only to react and delete."""
     removed_by: str | None = None
 
 
 @dataclass(frozen=True, kw_only=True)
 class WebhookReceipt(Model):
-    """Covers the messages of `from` up to `order`, except the `undelivered` ones."""
+    """The receipt applies to the messages that `from` sent, up to and including `order`. It does not apply to the messages listed in `undelivered`."""
     from_: WebhookSender
     to: WebhookRecipient
     order: int
@@ -610,15 +610,15 @@ class WebhookDevice(Model):
 
 @dataclass(frozen=True, kw_only=True)
 class WebhookGroupChange(Model):
-    """As `GroupEvent`, but a channel's deletion and its changes of members have no `time`."""
+    """This object has the same fields as `GroupEvent`. However, `time` is absent when a channel is deleted, and when a channel's members change."""
     channel: bool = False
-    """Set for a channel. Its events in a mailbox concern that user only, and are the only ones without `order`."""
+    """True if the group is a channel. A channel's event in a user's mailbox concerns only that user, and has no `order`. All other group events have an `order`."""
     seq: int | None = None
     group: str
     order: int | None = None
     time: int | None = None
     by: str | None = None
-    """Who made the change. Omitted when a backend made it or the server chose a new owner."""
+    """The user who made the change. Omitted if a backend made the change, or if the server chose a new owner."""
     created: GroupSettings | None = None
     added: MembersAdded | None = None
     removed: MembersRemoved | None = None
@@ -626,7 +626,7 @@ class WebhookGroupChange(Model):
     updated: GroupSettings | None = None
     deleted: dict[str, Any] | None = None
     closed: bool = False
-    """Set beside `deleted` if the group was closed, and can still be read."""
+    """Set together with `deleted` if the group was closed rather than deleted. A closed group can still be read."""
 
 
 WebhookData = WebhookMessage | WebhookReceipt | WebhookUser | WebhookDevice | WebhookGroupChange | Report | dict[str, Any]
