@@ -139,7 +139,7 @@ func (s series) extend(ctx context.Context, plan Schedule, open func() (io.ReadC
 		err = fmt.Errorf("the backup is stored, but older ones cannot be deleted: %w", err)
 	}
 	if newest.missingFiles > 0 {
-		err = cmp.Or(err, fmt.Errorf("the backup is missing %d media files that could not be read", newest.missingFiles))
+		err = cmp.Or(err, fmt.Errorf("the backup lacks %d media files that could not be read", newest.missingFiles))
 	}
 	return newest, err
 }

@@ -243,7 +243,7 @@ func TestRateOfSends(t *testing.T) {
 	s.attach()
 	s.write(sendLine(1), sendLine(2))
 	s.expect("bob: send 1 after 0 id 1 others []",
-		`< {"ref":2,"error":{"id":"`+uuidOf(2)+`","code":"rate_limited","message":"sends: more than 1 a second","retryable":true,"retryAfterMs":1001}}`)
+		`< {"ref":2,"error":{"id":"`+uuidOf(2)+`","code":"rate_limited","message":"sends: more than 1 per second","retryable":true,"retryAfterMs":1001}}`)
 	s.now = s.now.Add(time.Second)
 	s.write(sendLine(2))
 	s.expect("bob: send 2 after 1 id 2 others []")
