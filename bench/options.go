@@ -109,7 +109,7 @@ func (o *options) flags(s scenario.Scenario) *flag.FlagSet {
 	fs.IntVar(&o.pid, "pid", 0, "the node's process id, if it differs from the one that the node reports")
 	fs.StringVar(&o.dir, "dir", "", "with --self: parent of the temporary data directory (default: the system's temporary directory)")
 	fs.BoolVar(&o.memory, "allow-tmpfs", false, "allow a data directory on an in-memory file system; the report then includes a note")
-	fs.DurationVar(&o.checkpoints, "checkpoint-every", settings.CheckpointEvery, "with --self: the node's checkpoint interval; a production node defaults to a longer interval, which writes less")
+	fs.DurationVar(&o.checkpoints, "checkpoint-every", settings.CheckpointEvery, "with --self: the node's checkpoint interval. A production node's default interval is longer, so it writes less to disk")
 	fs.BoolVar(&o.beforeSend, "before-send", false, "with --self: configure a before-send hook that runs in the benchmark process and allows every message")
 	fs.Func("serve-flag", "with --self: extra flag for rookery serve, listed in the report; repeatable", func(s string) error {
 		if name, _, _ := strings.Cut(strings.TrimLeft(s, "-"), "="); name == "listen" || name == "admin" {
@@ -122,9 +122,9 @@ func (o *options) flags(s scenario.Scenario) *flag.FlagSet {
 	fs.IntVar(&o.workers, "workers", 0, "number of processes that generate load (0: as few as the open file limit allows)")
 	o.payload = payloads{100, 100}
 	fs.Var(&o.payload, "payload", "payload size in `bytes`, or a range such as 50-4000 for uniformly distributed sizes")
-	fs.DurationVar(&o.ackDelay, "ack-delay", 50*time.Millisecond, "how long a device delays an ack to batch it (20 times as long for receipts), as the Go SDK does")
+	fs.DurationVar(&o.ackDelay, "ack-delay", 50*time.Millisecond, "how long a device waits to batch its acks, as the Go SDK does; acks of receipts wait 20 times as long")
 	fs.BoolVar(&o.ackEach, "ack-each", false, "ack each message immediately, without batching")
-	fs.IntVar(&o.atOnce, "at-once", 2000, "maximum concurrent connection attempts; the default drops to 200 in peak and quick, with simulated sockets, with --source-addresses, or if --addr is not IPv4 loopback")
+	fs.IntVar(&o.atOnce, "at-once", 2000, "maximum concurrent connection attempts. The peak and quick scenarios default to 200. So does any run that uses simulated sockets, --source-addresses, or an --addr other than IPv4 loopback")
 	fs.Uint64Var(&o.seed, "seed", 1, "random seed for the order in which users send")
 	fs.StringVar(&o.profile, "client-profile", "", "write a CPU profile of the benchmark process to this file; with several workers, the profile does not cover load generation")
 	fs.DurationVar(&o.probe, "disk-probe", 2*time.Second, "how long to measure the disk's fsync latency before and after the run")

@@ -115,7 +115,7 @@ func parse(args []string, getenv func(string) string, stderr io.Writer) (options
 	fs := flag.NewFlagSet("rookery chat", flag.ContinueOnError)
 	fs.SetOutput(stderr)
 	fs.Usage = func() {
-		fmt.Fprint(stderr, "Usage: rookery chat [flags]\n\nA chat client for the terminal. It runs full screen, or in line mode if it is used in a pipe.\nSee docs/users/chat.md.\n\n")
+		fmt.Fprint(stderr, "Usage: rookery chat [flags]\n\nA chat client for the terminal. It runs full screen. In a pipe, it reads and prints plain lines (line mode).\nSee docs/users/chat.md.\n\n")
 		fs.PrintDefaults()
 		fmt.Fprint(stderr, "\nYou can pass the password in ROOKERY_PASSWORD, and an invitation link or code in ROOKERY_INVITE.\n")
 	}
@@ -127,7 +127,7 @@ func parse(args []string, getenv func(string) string, stderr io.Writer) (options
 	fs.StringVar(&o.passwordFile, "password-file", "", "file whose first line is the password")
 	fs.StringVar(&o.tokenFile, "token-file", "", "file whose first line is the token of an already linked device")
 	fs.StringVar(&o.issuerTokenFile, "issuer-token-file", "", "file whose first line is a token from the server's identity provider, used instead of a password")
-	fs.BoolVar(&o.allowPlaintext, "allow-plaintext", false, "let a device without encryption keys send unencrypted messages in encrypted chats; the server can read those messages")
+	fs.BoolVar(&o.allowPlaintext, "allow-plaintext", false, "if this device has no encryption keys, allow it to send unencrypted messages in encrypted chats; the server can read those messages")
 	fs.BoolVar(&o.noEncryption, "no-encryption", false, "do not generate end-to-end encryption keys; a device that already has keys continues to encrypt")
 	fs.BoolVar(&o.line, "line", false, "use line mode (plain line-by-line input and output) instead of the full screen")
 	fs.BoolVar(&o.stay, "stay", false, "in line mode, keep running after the input ends")

@@ -35,11 +35,11 @@ Usage:
   rookery ctl [--admin ADDR] COMMAND
 
 Commands:
-  status [--json]            show the members, their replicas, and the impact of losing each node
+  status [--json]            show the nodes, their replicas, and the impact of losing each node
        [--check]             exit with status 0 only if the cluster is OK
        [--wait 5m]           wait up to this long for the cluster to become OK; implies --check
        [--metrics HOST:PORT] with --check: query the metrics address of every node that HOST resolves to
-       [--allow-absent]      with --metrics: also succeed if HOST does not resolve, such as before the first installation
+       [--allow-absent]      with --metrics: also succeed if HOST does not resolve, for example before the cluster is installed
   join-token [--json]        print a token that a new node passes to rookery serve --join-token
        [--ttl 1h]            how long the token is valid, at most 7d
        [--role ROLE]         restrict the token to nodes with this role: gateway or data
@@ -51,18 +51,18 @@ Commands:
        [--yes]               skip the confirmation, and remove the node even if that puts a majority (quorum) at risk
        [--cancel]            cancel a removal that is in progress
   drain [--json]             move this node's clients and Raft leadership to other nodes, and show the progress
-       [--when-safe]         first wait until every Raft group has a majority without this node; --wait sets the timeout
+       [--when-safe]         before draining, wait until every Raft group has a quorum without this node; --wait sets the timeout
   undrain                    cancel a drain, so that the node serves clients again
-  clock accept               confirm that this node's clock is correct, and delete the data that has expired according to it
+  clock accept               after a clock jump, confirm that this node's time is correct; data that has expired by that time is deleted
        [--yes]               skip the confirmation (required in scripts)
   upgrade status [--json]    show the cluster's feature level and the levels that each node supports
   upgrade finalize [--json]  raise the feature level; nodes cannot be rolled back afterwards
-  backup --to DIR|s3://...   back up the cluster, including media files; omit --to to list the S3 flags
+  backup --to DIR|s3://...   back up the cluster, including media files; run it without flags to list the S3 flags
        [--key-file F]        encrypt the backup with the key in this file
   setting list [--json]      show this node's settings and their sources, with changed settings first
   setting set NAME VALUE     change a setting on every node, without a restart
-       [--yes]               skip the confirmation for lowering a retention limit, which deletes data (required in scripts)
-  setting unset NAME         remove the cluster-wide value; each node returns to its own value or the value that it inherited
+       [--yes]               lower a retention limit without confirmation, even though that deletes data (required in scripts)
+  setting unset NAME         remove the cluster-wide value; each node then uses its own value, or one inherited from other nodes
        [--yes]               also remove the inherited values, even if that lowers a retention limit and deletes data
   user list [--json]         list the accounts
   user show ID [--json]      show an account, its devices and its recently closed connections, but no messages
@@ -70,7 +70,7 @@ Commands:
        [--password-file F]   read the password from this file instead
   user unlink ID DEVICE      unlink a device; the device then erases its chats
        [--yes]               skip the confirmation (required in scripts)
-  user ban|unban ID          ban a user, which closes the user's sessions and refuses new logins, or lift the ban
+  user ban|unban ID          ban a user or lift the ban; a banned user is disconnected and cannot log in
        [--until 7d|TIME]     lift the ban automatically after a duration, or at a given time (include the time zone)
   user purge ID [--json]     ban a user, and remove the user's messages, reactions, status posts and files from the server
        [--wait 10m]          how long to wait for the purge to finish; 0 starts the purge without waiting
@@ -87,7 +87,7 @@ Commands:
   actor top [--json]         show the busiest actors (such as users and groups), shards and senders across all nodes
        [--for 5s]            how long to measure, at most 20s
        [--limit 10]          maximum number of rows in each table, up to 100
-  actor show ID [--json]     show the shard, node, queued work and last failure of a user or group
+  actor show ID [--json]     for one user or group, show its shard, its node, its queued work and its last failure
   trace USER [--json]        print live events for a user's connections and messages, without message content
        [--for 1m]            how long to trace, at most 1h
   debug --to FILE.zip        collect diagnostics from all nodes into one archive for a bug report
@@ -95,7 +95,7 @@ Commands:
   group delete ID            permanently delete a group or channel and its history
        [--yes]               skip the confirmation (required in scripts)
   media delete ID            permanently take down a media file, including all uploads that have the same content
-  media taken-down           print the list of files taken down, for the --taken-down flag of restore and recover
+  media taken-down           list the files that were taken down; "rookery restore" and "rookery recover" read this list with --taken-down
   invite [--json]            print an invitation link that lets one person create an account
   report list [resolved]     list the open (or resolved) reports that users have filed, newest first
        [--limit 100] [--json]
@@ -120,7 +120,7 @@ If the admin address requires a token or uses TLS, pass the following flags. Eac
 has an environment variable, such as ROOKERY_ADMIN_TOKEN_FILE.
   --admin-token-file F       file with the node's admin token
   --admin-ca F               CA certificate that verifies the admin address, instead of the system's CAs
-  --admin-tls-cert F         the admin address's own certificate, which is then trusted for any host name
+  --admin-tls-cert F         certificate that the admin address presents; it is trusted regardless of the host name
 `
 
 // call is one invocation of the command.

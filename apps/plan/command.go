@@ -53,17 +53,17 @@ func Run(args []string, out io.Writer) error {
 	number(&l.users, counts, "users", "2B", "registered users")
 	number(&l.messagesPerDay, counts, "messages-per-day", "", "total messages per day, counting a group message once per recipient (default 50 per user)")
 	number(&l.messageBytes, sizes, "message-bytes", "100", "mean size of a payload")
-	add("retention", "30d", "how long a message is kept", func(text string) (err error) { l.retention, err = parseRetention(text); return err })
+	add("retention", "30d", "how long an undelivered message stays queued", func(text string) (err error) { l.retention, err = parseRetention(text); return err })
 	add("history", "off", "how long delivered messages are kept (the server's history setting)", func(text string) (err error) { l.history, err = parseHistory(text); return err })
 	number(&l.connectionsPerServer, counts, "connections-per-server", "10M", "maximum connections per server")
 	number(&l.peak, counts, "peak", "", "messages per second at the peak (default three times the mean)")
-	add("latency", "20ms", "how long a message is in flight", func(text string) (err error) {
+	add("latency", "20ms", "time from sending a message to its delivery", func(text string) (err error) {
 		if l.latency, err = time.ParseDuration(text); err != nil || l.latency <= 0 {
 			return errors.New("must be a positive duration, such as 20ms")
 		}
 		return nil
 	})
-	number(&l.online, shares, "online", "100%", "connected devices per user at the peak")
+	number(&l.online, shares, "online", "100%", "connected devices at the peak, as a percentage of the number of users")
 	add("waiting", "5%", "percentage of messages that stay queued for the full retention period; the rest are deleted on delivery", func(text string) (err error) {
 		l.waiting, err = parseShare(text)
 		return err
@@ -74,7 +74,7 @@ func Run(args []string, out io.Writer) error {
 	number(&l.diskWrites, sizes, "server-disk-writes", "200MB/s", "write rate of one server's disk")
 	number(&l.network, bits, "server-network", "10Gb/s", "outgoing bandwidth of one server")
 	var results []benchResult
-	flags.Func("bench", "use the measured costs in this JSON result `file` from rookery bench peak, phones, pairs, browsers, idle or waiting; repeatable", func(path string) error {
+	flags.Func("bench", "base the estimate on the costs in this JSON result `file`; repeatable. The file must come from one of these benchmark scenarios: \"peak\", \"phones\", \"pairs\", \"browsers\", \"idle\" or \"waiting\"", func(path string) error {
 		r, err := readResult(path)
 		results = append(results, r)
 		return err

@@ -67,7 +67,7 @@ func (b *Browsers) Flags(fs *flag.FlagSet) {
 	fs.IntVar(&b.Stay, "stay", 2000, "sessions that keep sending during the mass disconnect; at most 20% of all sessions")
 	fs.Float64Var(&b.Rate, "rate", 300, "deliveries per second")
 	fs.DurationVar(&b.During, "during", time.Minute, "duration of the traffic phase")
-	fs.DurationVar(&b.Rest, "rest", 30*time.Second, "duration of each idle phase, and of the traffic after the mass disconnect; heartbeat metrics need at least one heartbeat in this time")
+	fs.DurationVar(&b.Rest, "rest", 30*time.Second, "duration of each idle phase, and of the traffic phase after the mass disconnect. To get heartbeat metrics, make it at least one heartbeat interval")
 	fs.DurationVar(&b.Warm, "warm", 0, "start measuring only after the node has run this long, including the time to connect the clients")
 	fs.StringVar(&b.Accounts, "accounts", "bench-accounts", "keep the accounts and their tokens in this `directory`, for later runs of the same command")
 	fs.BoolVar(&b.CountsOnly, "counts-only", false, "keep the run valid even if the load generator lags, for tests on a busy machine; the report then includes a note")

@@ -61,18 +61,18 @@ func (*Groups) Name() string { return "groups" }
 
 // Doc of the scenario.
 func (*Groups) Doc() string {
-	return "fan-out to groups with hibernating, active or offline members and to a channel, compared with direct messages"
+	return "cost of fan-out to a channel and to groups, compared with direct messages; group members are idle, active or offline"
 }
 
 // Flags of the scenario.
 func (g *Groups) Flags(fs *flag.FlagSet) {
 	fs.StringVar(&g.Phases, "phases", groupPhases, "phases to run, separated by commas")
 	fs.IntVar(&g.Subscribers, "subscribers", 9500, "subscribers of the channel")
-	fs.IntVar(&g.Members, "members", 1000, "members of each group, one of whom sends; at most the node's group-members")
+	fs.IntVar(&g.Members, "members", 1000, "number of members in each group, including the one sender; limited by the node's group-members setting")
 	fs.IntVar(&g.Groups, "groups", 1, "groups of active members")
-	fs.IntVar(&g.Hibernating, "hibernating", 5, "groups of hibernating members; each gets one message")
+	fs.IntVar(&g.Hibernating, "hibernating", 5, "number of groups whose members are hibernating (idle and unloaded from memory); each group receives one message")
 	fs.Float64Var(&g.Rate, "rate", 50, "messages per second to each active group, and to the offline group")
-	fs.IntVar(&g.PairUsers, "pair-users", 2000, "users of the pairs phase")
+	fs.IntVar(&g.PairUsers, "pair-users", 2000, "number of users in the phase that sends direct messages (pairs)")
 	fs.DurationVar(&g.Warm, "warm", 2*time.Second, "warm-up before the active, channel and pairs phases; excluded from the results")
 	fs.DurationVar(&g.During, "during", 10*time.Second, "duration of each phase except the hibernating phase")
 	fs.IntVar(&g.Checkpoints, "checkpoints", 3, "minimum number of checkpoints in the active phase; the phase is extended if needed")

@@ -28,7 +28,7 @@ func (*Idle) Name() string { return "idle" }
 
 // Doc of the scenario.
 func (*Idle) Doc() string {
-	return "memory per idle session; then sends one message to each session"
+	return "measures the memory per idle session, then sends one message to each session"
 }
 
 // HibernateAfter shortens hibernate-after for runs with simulated sockets; the default of a
@@ -56,8 +56,8 @@ const (
 // Flags of the scenario.
 func (i *Idle) Flags(fs *flag.FlagSet) {
 	fs.IntVar(&i.Sessions, "sessions", 0, fmt.Sprintf("sessions, one per user (default %d; with --stand-in %d)", idleSessions, idleSimulated))
-	fs.DurationVar(&i.Rest, "rest", 12*time.Second, "idle time between the forced garbage collections and the memory measurement; the run also idles twice this long before the collections, which should cover a checkpoint")
-	fs.BoolVar(&i.Simulated, "stand-in", false, "with --self: use simulated sockets, to exceed the open file limit")
+	fs.DurationVar(&i.Rest, "rest", 12*time.Second, "how long to wait after forcing garbage collection, before memory is measured. Before the collection, the run waits twice this long, which should be enough for a checkpoint")
+	fs.BoolVar(&i.Simulated, "stand-in", false, "with --self: use simulated sockets, so that the open file limit does not restrict the number of sessions")
 	fs.IntVar(&i.Sample, "sample", idleSample, "with --stand-in: number of sessions that receive a message at the end")
 }
 

@@ -32,7 +32,7 @@ func (*Pairs) Name() string { return "pairs" }
 
 // Doc of the scenario.
 func (*Pairs) Doc() string {
-	return "direct messages with receipts between pairs of users: closed loops with 1 and 8 sends in flight, and an open loop"
+	return "pairs of users exchange direct messages and receipts: with 1 or 8 sends in flight (closed loop), and at a fixed rate (open loop)"
 }
 
 // Flags of the scenario.
@@ -42,9 +42,9 @@ func (p *Pairs) Flags(fs *flag.FlagSet) {
 	fs.DurationVar(&p.Warm, "warm", 3*time.Second, "warm-up before each phase; excluded from the results")
 	fs.DurationVar(&p.During, "during", 20*time.Second, "duration of each phase")
 	fs.StringVar(&p.Windows, "windows", "both", "closed-loop phases to run, by window size (sends in flight per user): 1, 8, both or none")
-	fs.StringVar(&p.Closes, "closes", "sent", "what frees a slot in the window: sent or receipt")
-	fs.Float64Var(&p.Open, "open", 0.5, "open-loop rate in messages per second; a value up to 1 is a fraction of the rate measured with window 1; 0 skips the phase")
-	fs.IntVar(&p.Checkpoints, "checkpoints", 3, "minimum number of checkpoints in the window 8 phase; the phase is extended if needed")
+	fs.StringVar(&p.Closes, "closes", "sent", "when a send stops counting as in flight: \"sent\" (the server has accepted it) or \"receipt\" (its receipt has arrived)")
+	fs.Float64Var(&p.Open, "open", 0.5, "messages per second in the open-loop phase. A value of 1 or less is a fraction of the throughput that was measured with 1 send in flight. 0 skips the phase")
+	fs.IntVar(&p.Checkpoints, "checkpoints", 3, "minimum number of checkpoints in the phase with 8 sends in flight; the phase is extended if needed")
 }
 
 // Validate reports every invalid parameter.

@@ -21,7 +21,7 @@ func (*Peak) Name() string { return "peak" }
 
 // Doc of the scenario.
 func (*Peak) Doc() string {
-	return "a messenger's peak hour: chat traffic and reconnecting phones, with TLS and the node's default timers and rate limits"
+	return "peak-hour load of a chat app: messages and reconnecting phones, with TLS and the node's default timers and rate limits"
 }
 
 // Flags of the scenario. A phase is as long as the default time between two checkpoints.
@@ -29,7 +29,7 @@ func (p *Peak) Flags(fs *flag.FlagSet) {
 	p.phones = Phones{Offline: 0.25, Rate: 300, During: time.Minute, Chats: mixedChats, Resident: true, deliveriesPerVisit: 3}
 	p.phones.flags(fs)
 	fs.Lookup("connects").Usage += " (default: a third of --rate)"
-	fs.IntVar(&p.phones.accounts, "accounts", 200_000, "total number of users; users beyond --users and --offline have no chats, and only connect and disconnect")
+	fs.IntVar(&p.phones.accounts, "accounts", 200_000, "total number of accounts. The accounts that are not counted in --users or --offline have no chats, and only connect and disconnect")
 }
 
 // Settings lift nothing. The node only needs leave to reach the bench's push service.

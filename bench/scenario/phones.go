@@ -74,7 +74,7 @@ func (*Phones) Name() string { return "phones" }
 
 // Doc of the scenario.
 func (*Phones) Doc() string {
-	return "messenger traffic: CPU cost per chat type, and maximum throughput at a target latency"
+	return "chat app traffic: measures the CPU cost of each chat type, and the maximum throughput at a target latency"
 }
 
 // Flags of the scenario.
@@ -86,27 +86,27 @@ func (p *Phones) Flags(fs *flag.FlagSet) {
 // flags takes the defaults that presets change from p.
 func (p *Phones) flags(fs *flag.FlagSet) {
 	fs.IntVar(&p.Users, "users", 10_000, "connected users")
-	fs.Float64Var(&p.Offline, "offline", p.Offline, "fraction of the users with chats who are offline and have a push target; these users are in addition to --users")
+	fs.Float64Var(&p.Offline, "offline", p.Offline, "offline users, as a fraction of all users who have chats. Offline users receive push notifications, and are not counted in --users")
 	p.Ramp = []float64{p.Rate}
 	fs.Var(rampFlag{p}, "rate", "`deliveries` per second; a list such as 200,400,800 runs a ramp, with one phase per rate")
-	fs.Float64Var(&p.Connects, "connects", 0, "reconnects per second; in each, an offline phone connects, fetches its queued messages and disconnects after 2 s")
+	fs.Float64Var(&p.Connects, "connects", 0, "reconnects per second. In one reconnect, an offline phone connects, fetches its queued messages and disconnects after 2 s")
 	fs.DurationVar(&p.Warm, "warm", 3*time.Second, "warm-up before each phase; excluded from the results")
 	fs.DurationVar(&p.During, "during", p.During, "duration of each phase")
 	fs.IntVar(&p.History, "history", 1, "messages sent to each contact and group during setup")
-	fs.StringVar(&p.Chats, "chats", p.Chats, "phases to run, separated by commas: direct, groupsN for groups of N members, mixed, or away for offline recipients; with --mix the default is mixed")
+	fs.StringVar(&p.Chats, "chats", p.Chats, "chat types to run, one phase each, separated by commas. The types are \"direct\", \"groupsN\" (groups of N members), \"mixed\" and \"away\" (offline recipients). With --mix, the default is \"mixed\"")
 	p.Mix = defaultMix()
-	fs.Var(&p.Mix, "mix", "the chat types' `shares` of the deliveries in the mixed phase, such as direct=70,group8=20,group200=10")
+	fs.Var(&p.Mix, "mix", "relative `shares` of deliveries for each chat type in the mixed phase, such as direct=70,group8=20,group200=10")
 	fs.DurationVar(&p.TargetP99, "target-p99", report.DefaultTargetMs*time.Millisecond,
-		"p99 latency target for the maximum throughput; a run without a search checks the target only if this flag is set, and fails if the lowest --rate misses it")
+		"p99 latency target for the throughput search (--search). If you set this flag in a run without a search, the run fails when the lowest --rate misses the target")
 	p.given = func(name string) (given bool) {
 		fs.Visit(func(f *flag.Flag) { given = given || f.Name == name })
 		return given
 	}
-	fs.DurationVar(&p.HibernateAfter, "hibernate-after", wakingHibernateAfter, "the node's hibernate-after setting; --self applies it to the node")
+	fs.DurationVar(&p.HibernateAfter, "hibernate-after", wakingHibernateAfter, "value of the node's hibernate-after setting (how long an idle user stays in memory); with --self, the benchmark starts the node with this value")
 	fs.BoolVar(&p.Resident, "resident", p.Resident, "keep the node's default timers for hibernation and checkpoints, so that users stay in memory")
-	fs.BoolVar(&p.Costs, "costs", true, "in a run with reconnects, add five phases that measure the CPU cost of a reconnect, a push and a heartbeat; --costs=false or --part skips them")
-	fs.BoolVar(&p.Search, "search", p.Search, "search for the maximum throughput at which the last chat type in --chats meets --target-p99 for 30 s; skipped with --search=false, a ramp or --part")
-	fs.BoolVar(&p.Restarts, "restarts", false, "expect nodes to restart during the run: collect no server metrics, skip the search, and tolerate load generator lag")
+	fs.BoolVar(&p.Costs, "costs", true, "if the run has reconnects, add five phases that measure the CPU cost of a reconnect, a push notification and a heartbeat. These phases are skipped with --costs=false or --part")
+	fs.BoolVar(&p.Search, "search", p.Search, "search for the maximum throughput that meets --target-p99 for 30 s, using the last chat type in --chats. The search is skipped with --search=false, with --part, or if --rate is a list")
+	fs.BoolVar(&p.Restarts, "restarts", false, "expect nodes to restart during the run: collect no server metrics, skip the throughput search (--search), and keep the run valid if the load generator lags")
 	fs.BoolVar(&p.RollingRestart, "rolling-restart", false, "with --self --nodes 3: add a traffic phase in which each node in turn is stopped with SIGTERM and restarted; implies --restarts")
 	fs.StringVar(&p.Profiles, "server-profiles", "", "write the first node's CPU profile of each phase into this `directory`")
 }

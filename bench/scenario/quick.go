@@ -15,7 +15,7 @@ func (*Quick) Name() string { return "quick" }
 
 // Doc of the scenario.
 func (*Quick) Doc() string {
-	return "a small version of peak on a temporary node; takes about a minute"
+	return "a small version of the peak scenario on a temporary node; takes about a minute"
 }
 
 // Flags are those of Peak, with other defaults.

@@ -22,7 +22,7 @@ func (*Recover) Name() string { return "recover" }
 
 // Doc of the scenario.
 func (*Recover) Doc() string {
-	return "kill -9 under load with many queued messages: measures the recovery time and checks for data loss (with --self)"
+	return "kills a busy node that has many queued messages, then measures the recovery time and checks for data loss (with --self)"
 }
 
 // Flags of the scenario.

@@ -28,7 +28,7 @@ func (s *Waiting) Flags(fs *flag.FlagSet) {
 	s.offline.Window = 16
 	fs.IntVar(&s.offline.Users, "users", 2000, "offline recipients, each with one sender")
 	fs.IntVar(&s.offline.Messages, "messages", 1000, "final number of messages per recipient; the first measurement is taken at half this number")
-	fs.DurationVar(&s.offline.Rest, "rest", 200*time.Second, "idle time before each measurement, to allow for hibernation, a checkpoint and the release of free memory")
+	fs.DurationVar(&s.offline.Rest, "rest", 200*time.Second, "idle time before each measurement, so that the node can unload idle users, write a checkpoint and release free memory")
 }
 
 // Validate reports every invalid parameter.

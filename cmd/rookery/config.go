@@ -15,7 +15,7 @@ import (
 
 const configHelp = `Check the configuration and print it as YAML, with the source of each value.
 This command accepts the same flags as rookery serve, but does not start a node.
-If a node is already running in the data directory, that node performs the check.
+If a running node is using the data directory, that node performs the check.
 The running node also tests any addresses and external services that have changed.
 
 Usage:
@@ -26,7 +26,7 @@ Usage:
 func config(ctx context.Context, args []string, std streams) error {
 	defaults := settings.Switch{Name: "defaults", Doc: "Print a configuration file template, with every setting commented out and at its default."}
 	secrets := settings.Switch{Name: "show-secrets", Doc: "Print complete URLs, including any secrets, even if the output is a terminal."}
-	reload := settings.Switch{Name: "reload", Doc: "Succeed only if a node is running in the data directory and would accept SIGHUP with these settings."}
+	reload := settings.Switch{Name: "reload", Doc: "Check whether a reload (SIGHUP) would succeed. The check fails if no running node is using the data directory, or if that node would refuse these settings."}
 	environ := os.Environ()
 	if slices.Contains(args, "--"+defaults.Name) {
 		environ = nil // the environment must not affect the defaults

@@ -15,7 +15,7 @@ import (
 const initHelp = `Create a new cluster and exit. Other nodes can then join the cluster with tokens.
 
 Run this command once, on the first machine. Use the same operating system user
-and the same settings as for rookery serve. The settings must include gossip.
+and the same settings as for "rookery serve". The --gossip setting is required.
 
 Do not run this command automatically when the service starts. If the node ever
 lost its data directory, the command would create a second cluster.

@@ -56,7 +56,7 @@ func commands() []command {
 		{"tls", "init|node --data DIR", "create the certificates that cluster nodes use", interruptible(tlsFiles)},
 		{"restore", "--from BACKUP --data DIR", "create a new cluster from a backup", interruptible(restoreBackup)},
 		{"recover", "--from DIR --data DIR", "create a new cluster from the last surviving node", interruptible(recoverCluster)},
-		{"config", "[flags]", "print the configuration that serve would run with", config},
+		{"config", "[flags]", "print the configuration that \"rookery serve\" would use", config},
 		{"bench", "SCENARIO [flags]", "benchmark a node (rookery bench lists the scenarios)", measure},
 		{"plan", "[flags]", "estimate the hardware that a deployment needs", sizeDeployment},
 		{"version", "", "print the version", printVersion},

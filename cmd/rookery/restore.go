@@ -28,10 +28,11 @@ Usage:
   --shards N               number of shards in the new cluster, 1 to 4096 (default: the same as in the backup)
   --drill                  restore a test cluster, which never calls webhooks, push services or S3 buckets
   --taken-down PATH        do not restore the media files that PATH lists as taken down (deleted by a moderator).
-                           PATH is a stopped node's data directory, the saved output of rookery ctl media
-                           taken-down, or a file with one media id per line
-  --apply-list CLUSTER     apply the media takedown list that another restored cluster has stored next to the backup
-  --ignore-list CLUSTER    ignore the takedown list of that cluster, for example because it was a test cluster
+                           PATH is a stopped node's data directory, a file with one media id per line, or the
+                           saved output of "rookery ctl media taken-down"
+  --apply-list CLUSTER     also omit the files that CLUSTER has taken down. A cluster that was restored from
+                           this backup stores its list of these files (takedown list) next to the backup
+  --ignore-list CLUSTER    ignore the takedown list of CLUSTER, for example because it was a test cluster
   --skip-damaged-lists     continue even if a takedown list next to the backup cannot be read
   --check                  verify the whole backup without restoring it, and list the actors (such as users and
                            groups) that fail verification

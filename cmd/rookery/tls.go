@@ -19,19 +19,19 @@ import (
 )
 
 const tlsUsage = `Create the certificates and the gossip key for a cluster whose certificate authority (CA) is
-kept offline. If you do not need an offline CA, rookery init is simpler.
+kept offline. If you do not need an offline CA, "rookery init" is simpler.
 See docs/operators/certificates.md.
 
 Usage:
   rookery tls init --data DIR [--ca DIR]    create a cluster's CA and gossip key, and the first node's certificate
   rookery tls node --data DIR [--ca DIR]    create a certificate for another node, or renew one
 
-The CA's files are written to the --ca directory (default ./ca). Do not store that
-directory on the nodes, especially the file ca-key.pem.
+The CA's files are written to the --ca directory (default ./ca). Keep that directory,
+and above all the private key ca-key.pem, off the nodes.
 
 The node's files are written to DIR/tls: cluster.key, ca.pem, node.pem and node-key.pem.
 The node finds them there automatically. A certificate contains the id of its node, so
-this command also creates the node's data directory. Move that directory to the node's
+this command also creates the node's data directory. Move DIR to the node's
 machine before the first start. Do not run this command while the node is running.
 `
 

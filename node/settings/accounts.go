@@ -20,7 +20,7 @@ import (
 
 func accountRows() []Setting {
 	return []Setting{{
-		Name: "registration", Scope: Service, Doc: "Who may register an account. In webhook mode, the service at registration-webhook approves each registration. If empty, the mode is invite",
+		Name: "registration", Scope: Service, Doc: "Who may register an account. In the mode `webhook`, the service at registration-webhook approves each registration. If the setting is empty, the mode is `invite`",
 		kind:   optionalChoice(func(c *Config) *string { return &c.Registration }, "open", "invite", "closed", "webhook"),
 		usedBy: gateways, safer: service.MoreClosed, isOn: func(c *Config) bool { return c.Registration == "webhook" },
 	}, {
@@ -28,7 +28,7 @@ func accountRows() []Setting {
 		kind: receiver(func(c *Config) *string { return &c.Webhook.URL }), check: checkCallout,
 		usedBy: gateways, safer: service.Given, failsSafely: true, feature: "registration", try: byURL(webhook.Try),
 	}, {
-		Name: "registration-webhook-secret-file", Scope: ServiceFile, Doc: "File with the secret that signs requests to registration-webhook. The secret is whsec_ followed by base64. A change to the file takes effect within a second",
+		Name: "registration-webhook-secret-file", Scope: ServiceFile, Doc: "File with the secret that signs requests to registration-webhook. The secret consists of the prefix `whsec_` and a base64 string. A change to the file takes effect within a second",
 		kind: file(func(c *Config) *string { return &c.Webhook.SecretFile }), content: parsedBy(signing.Read),
 		feature: "registration-webhook",
 		needed:  by(gateways, "registration", when{Setting: "registration", Is: `"webhook"`}),
@@ -54,7 +54,7 @@ func accountRows() []Setting {
 		kind: required(func(c *Config) *string { return &c.Issuer.UserClaim }, "a claim name"), byDefault: auth.DefaultUserClaim,
 		usedBy: gateways, safer: service.Given, failsSafely: true, feature: "issuer",
 	}, {
-		Name: "issuer-user-id", Scope: Service, Doc: "How the user id is derived from issuer-user-claim. With claim, the value is used unchanged. With hash, the value is hashed. With hash-if-needed, the value is hashed only if it is not a valid user id (see docs/reference/accounts.md)",
+		Name: "issuer-user-id", Scope: Service, Doc: "How the user id is derived from issuer-user-claim. With `claim`, the claim's value is used unchanged. With `hash`, the value is hashed. With `hash-if-needed`, the value is hashed only if it is not a valid user id (see docs/reference/accounts.md)",
 		kind: choice(func(c *Config) *string { return &c.Issuer.UserID }, auth.UserIDClaim, auth.UserIDHash, auth.UserIDHashIfNeeded), byDefault: auth.UserIDClaim,
 		usedBy: gateways, safer: service.Given, failsSafely: true, feature: "issuer",
 	}, {
@@ -87,7 +87,7 @@ func accountRows() []Setting {
 		kind: scalar(func(c *Config) *time.Duration { return &c.InviteLife }, within(duration(), time.Minute, control.InviteLifeMax)), byDefault: control.InviteLife, zero: isRefused,
 		usedBy: allNodes, safer: service.Smaller,
 	}, {
-		Name: "password-workers", Scope: Machine, Doc: "Maximum number of passwords that are hashed concurrently. Each worker uses 7 MiB and one core. A worker pauses after a wrong password. During a flood of login attempts, a worker pauses for 75% of the time",
+		Name: "password-workers", Scope: Machine, Doc: "Maximum number of passwords that are hashed concurrently. Each worker uses 7 MiB and one core. A worker pauses after it has checked a wrong password. During a flood of failed logins, these pauses take up 75% of its time",
 		kind: scalar(func(c *Config) *int { return &c.PasswordWorkers }, within(number[int](), 1, 1024)), byDefault: auth.PasswordWorkers, zero: isRefused,
 	}, {
 		Name: "rate-login", Scope: Service, Doc: "Rate limit for registrations and logins, applied per IP address and per user",

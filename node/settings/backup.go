@@ -32,7 +32,7 @@ func backupRows() []Setting {
 		usedBy: dataNodes, safer: service.Given, feature: "backup-to", inherited: alone, isComparedApart: true,
 		needed: by(dataNodes, "backup-to", when{Setting: "backup-key-file"}),
 	}, {
-		Name: "backup-s3-endpoint", Scope: Service, Doc: "URL of the S3 service for backups, without the bucket name. If empty, backups use all the media-s3 settings",
+		Name: "backup-s3-endpoint", Scope: Service, Doc: "URL of the S3 service for backups, without the bucket name. If empty, backups use the endpoint, region, style and credentials from the media-s3 settings",
 		kind:   respelled(endpoint(func(c *Config) *string { return &c.Backup.S3.Endpoint }, "an http:// or https:// URL", "http", "https"), withoutBackupCredentials),
 		usedBy: dataNodes, safer: service.Given, failsSafely: true, feature: "backup-to", triesFeature: true,
 	}, {

@@ -21,13 +21,13 @@ func connectionRows() []Setting {
 		Name: "handshakes-per-address", Scope: Machine, Doc: "Maximum number of concurrent WebSocket handshakes per IP address",
 		kind: scalar(func(c *Config) *int { return &c.Conns.Handshakes }, least(number[int](), 1)),
 	}, {
-		Name: "failures-per-address", Scope: Machine, Doc: "Number of failed connections after which an IP address is throttled. Each new connection from a throttled address is delayed by 1s, unless its request header has a valid token. A protocol violation counts as 4 failures, and a rejected request as 1/16 of a failure. The count decays to zero in 30s",
+		Name: "failures-per-address", Scope: Machine, Doc: "Number of failed connections after which an IP address is throttled. Each new connection from a throttled address is delayed by 1s, unless it presents a valid token in an HTTP header. A protocol violation counts as 4 failures, and a rejected request counts as 1/16 of a failure. The count decays to zero in 30s",
 		kind: scalar(func(c *Config) *int { return &c.Conns.FailedAttempts }, least(number[int](), 1)), formerName: "fruitless-per-address",
 	}, {
-		Name: "accept-rate", Scope: Machine, Doc: "Maximum number of new connections accepted per second while connected clients are sending messages. Excess connections wait in one queue per subnet. Subnets that have no queued connections share an additional 25% of this rate. If you do not set accept-rate, the node raises the rate for clients with a valid token while it has spare capacity",
+		Name: "accept-rate", Scope: Machine, Doc: "Maximum number of new connections that the node accepts per second. The limit applies only while connected clients are sending messages. Excess connections wait in one queue per subnet. An additional 25% of this rate is reserved for subnets whose queue is empty. If you do not set accept-rate and the node has spare capacity, clients with a valid token can connect at a higher rate",
 		kind: scalar(func(c *Config) *int { return &c.Conns.AcceptRate }, least(number[int](), 1)), isLive: true, formerName: "newcomers",
 	}, {
-		Name: "handshake-timeout", Scope: Machine, Doc: "Time limit for a client to receive the handshake response",
+		Name: "handshake-timeout", Scope: Machine, Doc: "Time limit for completing the WebSocket handshake, including sending the response to the client",
 		kind: scalar(func(c *Config) *time.Duration { return &c.Conns.Handshake }, within(duration(), time.Second, time.Hour)),
 	}, {
 		Name: "hello-timeout", Scope: Machine, Doc: "Time limit for a client to send a complete hello frame after the handshake",
@@ -45,7 +45,7 @@ func connectionRows() []Setting {
 		Name: "unread-memory", Scope: Machine, Doc: "Memory limit for all output that clients have not yet read. Above the limit, the connections whose output has waited longest are closed with code 4001",
 		kind: scalar(func(c *Config) *int { return &c.Conns.Unread }, within(size[int](), 4<<20, 1<<30)),
 	}, {
-		Name: "heartbeat", Scope: Machine, Doc: "Heartbeat interval for clients that do not request their own. A client that sends nothing for two intervals is disconnected",
+		Name: "heartbeat", Scope: Machine, Doc: "Heartbeat interval for clients that do not request a specific interval. A client that sends nothing for two intervals is disconnected",
 		kind: scalar(func(c *Config) *time.Duration { return &sessions(c).Heartbeat }, within(duration(), time.Second, day)),
 	}, {
 		Name: "heartbeat-min", Scope: Machine, Doc: "Shortest heartbeat interval that a client may request",
@@ -54,7 +54,7 @@ func connectionRows() []Setting {
 		Name: "heartbeat-max", Scope: Machine, Doc: "Longest heartbeat interval that a client may request",
 		kind: scalar(func(c *Config) *time.Duration { return &sessions(c).HeartbeatMax }, within(duration(), time.Second, day)),
 	}, {
-		Name: "drain-timeout", Scope: Machine, Doc: "Time limit for a graceful shutdown, in which the node redirects clients, finishes requests and closes its storage. 0 means an automatic limit, which is normally 15s. The automatic limit extends to as much as 30m if redirecting clients takes longer or the other nodes are full",
+		Name: "drain-timeout", Scope: Machine, Doc: "Time limit for a graceful shutdown, in which the node redirects clients, finishes requests and closes its storage. 0 means an automatic limit, which is normally 15s. If the node needs more time to redirect its clients, or the other nodes are full, the automatic limit grows to at most 30m",
 		kind: scalar(func(c *Config) *time.Duration { return &c.DrainTimeout }, least(duration(), 0)),
 	}}
 }
@@ -72,19 +72,19 @@ func rateRows() []Setting {
 		kind:   rate(func(c *Config) *session.Rate { return &perDevice(c).Frames }),
 		usedBy: gateways, safer: service.Smaller,
 	}, {
-		Name: "rate-hello", Scope: Service, Doc: "Rate limit for new sessions, per device. Above the limit, hello fails with rate_limited",
+		Name: "rate-hello", Scope: Service, Doc: "Rate limit for new sessions, per device. Above the limit, the client's `hello` frame fails with the error `rate_limited`",
 		kind:   rate(func(c *Config) *session.Rate { return &perDevice(c).Hellos }),
 		usedBy: gateways, safer: service.Smaller,
 	}, {
-		Name: "rate-typing", Scope: Service, Doc: "Rate limit for typing frames, per device",
+		Name: "rate-typing", Scope: Service, Doc: "Rate limit for `typing` frames (typing indicators), per device",
 		kind:   rate(func(c *Config) *session.Rate { return &perDevice(c).Typing }),
 		usedBy: gateways, safer: service.Smaller,
 	}, {
-		Name: "rate-watch", Scope: Service, Doc: "Rate limit for watch frames (presence subscriptions), per device",
+		Name: "rate-watch", Scope: Service, Doc: "Rate limit for `watch` frames (presence subscriptions), per device",
 		kind:   rate(func(c *Config) *session.Rate { return &perDevice(c).Watch }),
 		usedBy: gateways, safer: service.Smaller,
 	}, {
-		Name: "rate-signals", Scope: Service, Doc: "Rate limit for signals and drafts, per device",
+		Name: "rate-signals", Scope: Service, Doc: "Rate limit per device for signals (such as call setup) and drafts (messages that are streamed while they are being written)",
 		kind:   rate(func(c *Config) *session.Rate { return &perDevice(c).Signals }),
 		usedBy: gateways, safer: service.Smaller,
 	}, {
@@ -92,11 +92,11 @@ func rateRows() []Setting {
 		kind: rate(func(c *Config) *session.Rate { return &c.Requests }), byDefault: session.Rate{PerSecond: api.RequestsPerSecond, Burst: api.RequestsBurst}, zero: isRefused,
 		usedBy: gateways, safer: service.Smaller,
 	}, {
-		Name: "rate-server", Scope: Service, Doc: "Rate limit for server API requests, per API key. Each node counts separately",
+		Name: "rate-server", Scope: Service, Doc: "Rate limit for server API requests, per API key. Each node enforces the limit separately",
 		kind: rate(func(c *Config) *session.Rate { return &c.ServerRequests }), byDefault: session.Rate{PerSecond: limits.ServerRate, Burst: limits.ServerBurst}, zero: isDefault,
 		usedBy: gateways, safer: service.Smaller,
 	}, {
-		Name: "concurrent-requests", Scope: Machine, Doc: "Maximum number of concurrent REST requests, excluding long polls. Additional requests fail with the error unavailable",
+		Name: "concurrent-requests", Scope: Machine, Doc: "Maximum number of concurrent REST requests, excluding long polls. Additional requests fail with the error `unavailable`",
 		kind: scalar(func(c *Config) *int { return &c.ConcurrentRequests }, least(number[int](), 1)), byDefault: api.Concurrent, zero: isRefused,
 	}, {
 		Name: "concurrent-polls", Scope: Machine, Doc: "Maximum number of concurrent long polls",
@@ -111,10 +111,10 @@ func rateRows() []Setting {
 		Name: "in-flight", Scope: Machine, Doc: "Maximum number of sends per connection that are awaiting a response. At the limit, the server stops reading from the connection",
 		kind: scalar(func(c *Config) *int { return &perDevice(c).InFlight }, within(number[int](), 1, 65536)),
 	}, {
-		Name: "in-flight-per-conversation", Scope: Machine, Doc: "Maximum number of sends to one conversation that are awaiting a response, per connection",
+		Name: "in-flight-per-conversation", Scope: Machine, Doc: "Maximum number of unanswered sends that one connection may have in a single conversation",
 		kind: scalar(func(c *Config) *int { return &perDevice(c).InFlightPerConversation }, within(number[int](), 1, 65536)),
 	}, {
-		Name: "mailbox-entries", Scope: Service, Doc: "Maximum number of entries in a user's mailbox. When the mailbox is full, the server drops entries that at least one of the user's devices has acknowledged. If the mailbox is still full, sends fail with mailbox_full. One sender may fill at most a quarter of a mailbox. Copies of the user's own messages have a separate quota of the same size. Large mailboxes are slow to load",
+		Name: "mailbox-entries", Scope: Service, Doc: "Maximum number of entries in a user's mailbox (the queue of messages for the user's devices). When the mailbox is full, the server drops entries that at least one of the user's devices has acknowledged. If the mailbox is still full, sends fail with mailbox_full. One sender may fill at most a quarter of a mailbox. Copies of the messages that the user has sent count towards a separate limit of the same size. Large mailboxes are slow to load",
 		kind: scalar(func(c *Config) *int { return &c.MailboxEntries }, within(number[int](), 4, 1_000_000)), byDefault: limits.MailboxEntries,
 		usedBy: dataNodes, safer: service.Larger, deletes: true,
 	}, {
@@ -122,7 +122,7 @@ func rateRows() []Setting {
 		kind: scalar(func(c *Config) *int { return &c.MailboxBytes }, within(size[int](), 2<<20, 1<<30)), byDefault: limits.MailboxBytes,
 		usedBy: dataNodes, safer: service.Larger, deletes: true,
 	}, {
-		Name: "history-quota", Scope: Service, Doc: "Maximum size of the history of each group, and of each user's direct chats combined. At the quota, each new message displaces old messages of the same total size. Chats in which the user has never written have a separate quota of the same size",
+		Name: "history-quota", Scope: Service, Doc: "Maximum size of stored message history. Each group has its own quota, and all direct chats of one user share a quota. When a quota is full, old messages are deleted to make room for each new message. Direct chats in which the user has never written share a second quota of the same size",
 		kind: scalar(func(c *Config) *int64 { return &c.HistoryQuota }, historyQuota()), byDefault: int64(limits.NoHistoryQuota),
 		usedBy: dataNodes, safer: service.Larger, deletes: true,
 	}, {

@@ -13,7 +13,7 @@ import (
 	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
-const styleDoc = "S3 addressing style, which puts the bucket name either in the URL's path or in its host name. The value auto selects host for AWS, Google and Alibaba, and path for other providers"
+const styleDoc = "S3 addressing style, which puts the bucket name either in the URL's path or in its host name. The value `auto` selects the `host` style for AWS, Google and Alibaba, and the `path` style for other providers"
 
 func mediaRows() []Setting {
 	return []Setting{{
@@ -33,10 +33,10 @@ func mediaRows() []Setting {
 		kind: scalar(func(c *Config) *int64 { return &c.Media.VaultBytes }, within(size[int64](), 1, 1<<50)), byDefault: int64(limits.VaultBytes), zero: isDefault,
 		usedBy: gateways, safer: service.Smaller,
 	}, {
-		Name: "media-reserve", Scope: Machine, Doc: "Disk space that media files must leave free for messages, in addition to disk-reserve",
+		Name: "media-reserve", Scope: Machine, Doc: "Disk space that is reserved for messages, and that media files may not use. It is reserved in addition to disk-reserve",
 		kind: scalar(func(c *Config) *int64 { return &c.Media.Reserve }, within(size[int64](), 1<<20, 1<<50)), byDefault: int64(limits.MediaReserve), zero: isDefault,
 	}, {
-		Name: "media-public-url", Scope: Service, Doc: "Base URL of signed media links, such as a CDN that forwards /v1/media/ to the nodes. The default is the host to which the client sent its request",
+		Name: "media-public-url", Scope: Service, Doc: "Base URL of signed media links, such as the URL of a CDN that forwards /v1/media/ to the nodes. The default is the host to which the client sent its request",
 		kind:   endpoint(func(c *Config) *string { return &c.Media.PublicURL }, "an http:// or https:// URL", "http", "https"),
 		usedBy: gateways, safer: service.Given, failsSafely: true,
 	}, {

@@ -25,7 +25,7 @@ func pushRows() []Setting {
 		kind: scalar(func(c *Config) *time.Duration { return &c.PushDelay }, within(duration(), time.Millisecond, time.Minute)), byDefault: limits.PushDelay,
 		usedBy: dataNodes, safer: service.Smaller,
 	}, {
-		Name: "push-allow-networks", Scope: Service, Doc: "Private networks in which Web Push endpoints are allowed. Endpoints in these networks may also use plain http. Any user can then make the node send POST requests to any port in these networks (see docs/operators/push.md)",
+		Name: "push-allow-networks", Scope: Service, Doc: "Private networks in which Web Push endpoints are allowed. Endpoints in these networks may also use plain http. Note that this lets any user make the node send POST requests to any port in these networks (see docs/operators/push.md)",
 		kind:   list(func(c *Config) *[]netip.Prefix { return &push(c).AllowNetworks }, network()),
 		usedBy: allNodes, safer: service.Smaller, failsSafely: true,
 	}, {

@@ -19,21 +19,21 @@ func storageRows() []Setting {
 		Name: "data", Scope: Machine, Doc: "Directory for all stored data",
 		kind: path(required(func(c *Config) *string { return &c.Data }, "a directory")),
 	}, {
-		Name: "shards", Scope: Service, Doc: "Number of shards in a new cluster. To change the number later, restore a backup with --shards (see docs/reference/backups.md)",
+		Name: "shards", Scope: Service, Doc: "Number of shards in a new cluster. To change the number later, restore a backup with `rookery restore --shards` (see docs/reference/backups.md)",
 		kind: scalar(func(c *Config) *uint32 { return &c.Shards }, within(number[uint32](), 1, MaxShards)), byDefault: 64, zero: isRefused, isStrict: true,
 	}, {
-		Name: "loops", Scope: Machine, Doc: "Number of event loops. 0 means one loop for every two cores, but at most one per 256 MiB of memory and at most 8 in total. The number of loops that run shards is fixed when the data directory is created (see docs/operators/capacity.md)",
+		Name: "loops", Scope: Machine, Doc: "Number of event loops. 0 selects one loop for every two cores, up to 8 loops. This automatic number is also limited to one loop per 256 MiB of memory. The number of loops that run shards is fixed when the data directory is created (see docs/operators/capacity.md)",
 		kind: scalar(func(c *Config) *int { return &c.Loops }, within(number[int](), 0, limits.Loops)), isStrict: true,
 	}, {
 		Name: "time-to-live", Scope: Service, Doc: "How long an undelivered message stays queued. This is also how long a device may stay offline before it is unlinked",
 		kind: scalar(func(c *Config) *time.Duration { return &c.TimeToLive }, least(duration(), time.Millisecond)), byDefault: limits.TimeToLive, zero: isRefused,
 		usedBy: dataNodes, safer: service.Larger, deletes: true, failsSafely: true,
 	}, {
-		Name: "history", Scope: Service, Doc: "How long delivered messages are kept. The cluster stores this value. Node configuration can enable or lengthen history, which takes effect once every data node has the new value. Only rookery ctl setting set can shorten history",
+		Name: "history", Scope: Service, Doc: "How long delivered messages are kept. The cluster stores one value for all nodes. You can enable history or lengthen the period in each node's configuration. The change takes effect once every data node has the new value. To shorten the period, you must use `rookery ctl setting set`",
 		kind: quoted(scalar(func(c *Config) *time.Duration { return &c.History }, historyLength())), isStrict: true,
 		usedBy: dataNodes, safer: service.Smaller, isComparedApart: true,
 	}, {
-		Name: "erase-within", Scope: Service, Doc: "Maximum time that acknowledged messages and deleted accounts remain on disk. A node that is in use runs an erasure pass twice in this period",
+		Name: "erase-within", Scope: Service, Doc: "Maximum time that acknowledged messages and deleted accounts remain on disk. While its data is changing, a node erases deleted data from its disk twice in this period",
 		kind: scalar(func(c *Config) *time.Duration { return &c.EraseWithin }, least(duration(), time.Second)), byDefault: erasure.DefaultWithin, isStrict: true,
 		usedBy: dataNodes, safer: service.Smaller, failsSafely: true,
 	}, {
@@ -46,7 +46,7 @@ func storageRows() []Setting {
 		Name: "checkpoint-log", Scope: Machine, Doc: "Amount of log growth that triggers a checkpoint",
 		kind: scalar(func(c *Config) *int { return &c.CheckpointLog }, within(size[int](), 1<<20, 1<<30)), byDefault: shard.DefaultCheckpointLog, zero: isRefused,
 	}, {
-		Name: "disk-reserve", Scope: Machine, Doc: "Disk space that checkpoints must leave free. If less space is free, the node stops writing checkpoints but keeps appending to its log. /readyz reports this condition",
+		Name: "disk-reserve", Scope: Machine, Doc: "Disk space that checkpoints must leave free. If less space is free, the node stops writing checkpoints but keeps appending to its log. The /readyz endpoint reports this condition",
 		kind: scalar(func(c *Config) *int64 { return &c.DiskReserve }, within(size[int64](), 1<<20, 1<<40)), byDefault: store.DefaultReserve, zero: isRefused,
 	}, {
 		Name: "row-cache", Scope: Machine, Doc: "Size of the in-memory cache for the stored state (rows) of users and groups that have chatted recently. A cached user or group can be loaded without reading from disk",

@@ -62,7 +62,7 @@ func addressRows() []Setting {
 		Name: "listen", Scope: Machine, Doc: "Address for WebSocket and REST clients. Port 0 picks a free port",
 		kind: address(func(c *Config) *string { return &c.Listen }, "an address such as 127.0.0.1:8080", noPath),
 	}, {
-		Name: "admin", Scope: Machine, Doc: "Address or Unix socket for metrics, pprof and the admin API. Use a loopback address or a socket, unless both admin-token-file and admin-tls-cert are set",
+		Name: "admin", Scope: Machine, Doc: "Address or Unix socket for metrics, pprof and the admin API. Use a loopback address or a socket. For any other address, also set both admin-token-file and admin-tls-cert",
 		kind: path(respelled(address(func(c *Config) *string { return &c.Admin }, "an address such as 127.0.0.1:9090, or a socket path containing a /", isPath), admin.Address)),
 	}, {
 		Name: "admin-token-file", Scope: Machine, Doc: "File with a token of at least 16 characters. If set, every request to the admin address must include the token, except for the health probes (see docs/operators/admin.md). The file is read at startup",
@@ -74,13 +74,13 @@ func addressRows() []Setting {
 		Name: "admin-tls-key", Scope: Machine, Doc: "Private key (PEM) for admin-tls-cert",
 		kind: file(func(c *Config) *string { return &c.AdminLock.TLSKey }),
 	}, {
-		Name: "admin-host", Scope: Machine, Doc: "Additional host names that the admin address accepts when it listens on loopback. IP addresses and the names admin and localhost are always accepted. Other names are refused, to prevent DNS rebinding",
+		Name: "admin-host", Scope: Machine, Doc: "Additional host names that the admin address accepts when it listens on loopback. IP addresses and the names `admin` and `localhost` are always accepted. Other names are refused, to prevent DNS rebinding",
 		kind: list(func(c *Config) *[]string { return &c.AdminHosts }, hostName()),
 	}, {
 		Name: "metrics-listen", Scope: Machine, Doc: "Address that serves only /metrics, /healthz, /readyz and /servingz, for scrapers and probes on other machines. This address has no TLS and no authentication",
 		kind: address(func(c *Config) *string { return &c.MetricsListen }, "an address such as 0.0.0.0:9091", isEmpty),
 	}, {
-		Name: "public-url", Scope: Machine, Doc: "WebSocket URL at which clients can reach this node. If the URL has no path, /v1/ws is appended. If the setting is empty, this node advertises the host that the client connected to, and other nodes advertise this node's listen address",
+		Name: "public-url", Scope: Machine, Doc: "WebSocket URL at which clients can reach this node. If the URL has no path, /v1/ws is appended. If the setting is empty, this node tells each client to use the host that the client connected to. Other nodes then send clients to this node's `listen` address",
 		kind: respelled(endpoint(func(c *Config) *string { return &c.PublicURL }, "a URL such as wss://chat.example.org/v1/ws", "ws", "wss"), publicURL),
 	}, {
 		Name: "cors-origin", Scope: Service, Doc: "Web origins that may call the REST API. Use * to allow all origins",

@@ -16,7 +16,7 @@ import (
 
 func acmeRows() []Setting {
 	return []Setting{{
-		Name: "acme-domain", Scope: Machine, Doc: "Domains for which the node obtains certificates through ACME. Setting this enables TLS for clients, and accepts the certificate authority's terms of service. Port 443 of each domain must reach the listen address (see docs/operators/serving.md)",
+		Name: "acme-domain", Scope: Machine, Doc: "Domains for which the node obtains certificates through ACME. Setting this enables TLS for clients, and accepts the certificate authority's terms of service. Connections to port 443 of each domain must reach the `listen` address (see docs/operators/serving.md)",
 		kind: list(func(c *Config) *[]string { return &c.ACME.Domains }, form[string]{"a list of domains such as chat.example.org", certificateDomain, identity}),
 	}, {
 		Name: "acme-email", Scope: Machine, Doc: "Contact email address, which is sent to the certificate authority when the ACME account is created",
@@ -55,7 +55,7 @@ func tlsRows() []Setting {
 		Name: "tls-key", Scope: Machine, Doc: "Private key for tls-cert. It is reloaded together with the certificate",
 		kind: file(func(c *Config) *string { return &c.TLSKey }),
 	}, {
-		Name: "tls-records", Scope: Machine, Doc: "Implementation of the TLS 1.3 record layer for WebSocket connections on Linux. The value compact selects Rookery's own implementation. The value library selects Go's crypto/tls, which uses 3 kB more memory per connection",
+		Name: "tls-records", Scope: Machine, Doc: "Implementation of the TLS 1.3 record layer for WebSocket connections on Linux. The value `compact` selects Rookery's own implementation. The value `library` selects Go's crypto/tls, which uses 3 kB more memory per connection",
 		kind: choice(func(c *Config) *string { return &c.TLSRecords }, "compact", "library"), byDefault: "compact", isStrict: true,
 	}, {
 		Name: "trusted-proxies", Scope: Machine, Doc: "Trusted HTTP proxies. For requests from these networks, the node takes the client's address and scheme from the X-Forwarded-For and X-Forwarded-Proto headers",

@@ -18,11 +18,11 @@ func webhookRows() []Setting {
 		kind: receiver(func(c *Config) *string { return &c.Events.URL }), check: webhooks.CheckURL,
 		usedBy: dataNodes, safer: service.Given, isOffInDrill: true, try: byURL(webhooks.Try),
 	}, {
-		Name: "webhook-secret-file", Scope: ServiceFile, Doc: "File with the secret that signs webhook events. The secret is whsec_ followed by base64. The file is reloaded when it changes. You can set this without webhook-url, and set the URL for the whole cluster later",
+		Name: "webhook-secret-file", Scope: ServiceFile, Doc: "File with the secret that signs webhook events. The secret consists of the prefix `whsec_` and a base64 string. The file is reloaded when it changes. You can configure this file first, and set webhook-url for the whole cluster later",
 		kind: file(func(c *Config) *string { return &c.Events.SecretFile }), content: parsedBy(signing.Read),
 		needed: append(by(gateways, "before-send-url"), by(dataNodes, "webhook-url")...),
 	}, {
-		Name: "webhook-events", Scope: Service, Doc: "Event types to send to the webhook. If the list is empty, all types are sent. If the list is empty and webhook-users is set, only message events are sent",
+		Name: "webhook-events", Scope: Service, Doc: "Event types to send to the webhook. If the list is empty, all types are sent. However, if webhook-users is set, an empty list selects only the message events",
 		kind:   list(func(c *Config) *[]string { return &c.Events.Types }, word("a list of "+strings.Join(hook.Names(), ", "), hook.Names()...)),
 		usedBy: dataNodes, safer: service.Narrower, feature: "webhook-url", isCheckedWhileOff: true,
 	}, {
@@ -30,7 +30,7 @@ func webhookRows() []Setting {
 		kind:   list(func(c *Config) *[]string { return &c.Events.Users }, form[string]{"a list of user ids", printable, identity}),
 		usedBy: dataNodes, safer: service.Narrower, feature: "webhook-url", inherited: first, isCheckedWhileOff: true,
 	}, {
-		Name: "webhook-queue-size", Scope: Service, Doc: "Maximum size of each shard's queue of webhook events. While the queue is full, messages to bots that have no device fail with mailbox_full",
+		Name: "webhook-queue-size", Scope: Service, Doc: "Maximum size of each shard's queue of webhook events. While the queue is full, a message to a webhook-only bot (a bot without a device) fails with the error `mailbox_full`",
 		kind: scalar(func(c *Config) *int { return &c.Events.QueueBytes }, within(size[int](), 4<<10, 1<<30)), byDefault: limits.WebhookQueue, zero: isDefault,
 		usedBy: dataNodes, safer: service.Larger, deletes: true,
 	}, {
@@ -42,7 +42,7 @@ func webhookRows() []Setting {
 		kind: scalar(func(c *Config) *time.Duration { return &c.BeforeSend.Timeout }, within(duration(), time.Millisecond, limits.BeforeSendTimeoutMax)), byDefault: limits.BeforeSendTimeout,
 		usedBy: gateways, safer: service.Larger, failsSafely: true, feature: "before-send-url",
 	}, {
-		Name: "before-send-on-failure", Scope: Service, Doc: "Whether to refuse or allow a message if the before-send hook returns no valid response in time. Clients retry a message that is refused for this reason",
+		Name: "before-send-on-failure", Scope: Service, Doc: "Whether to refuse or allow a message if the before-send hook returns no valid response in time. If the message is refused, the client retries it",
 		kind: scalar(func(c *Config) *string { return &c.BeforeSend.OnFailure }, word("refuse or allow", "refuse", "allow")), byDefault: "refuse",
 		usedBy: gateways, safer: service.Refusing, failsSafely: true, feature: "before-send-url", inherited: first,
 	}}

@@ -51,8 +51,8 @@ func (f *Files) Flags(fs *flag.FlagSet) {
 		fs.StringVar(to, name, plaintext.Unquote(os.Getenv(variable)), usage+"; also "+variable)
 	}
 	add(&f.Token, "admin-token-file", "file with the token of the admin address")
-	add(&f.CA, "admin-ca", "file with the CA of the admin address's certificate, instead of the system's")
-	add(&f.Cert, "admin-tls-cert", "file with the admin address's own certificate, which is then trusted under any name")
+	add(&f.CA, "admin-ca", "CA certificate file for verifying the admin address, used instead of the system's CAs")
+	add(&f.Cert, "admin-tls-cert", "file with the certificate that the admin address presents, which is trusted regardless of the host name")
 }
 
 // Access is what a client needs to call an admin address.
