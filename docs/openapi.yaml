@@ -50,10 +50,16 @@ info:
     The following rate limits apply by default:
 
     - Each device can make 64 requests per second, with a burst of 512. Expensive calls count as several requests towards this limit.
-    - A call counts as 8 requests if it changes a profile, a block, a group or the device's own keys. Unlinking a device and getting a token
-      also count as 8 requests each.
-    - Listing a group's members, messages or receipts counts as 4 requests.
-    - Creating a group counts as one extra request for every 4 members. Listing groups counts as one extra request for every 4 groups.
+    - These calls count as 8 requests each:
+      changing a profile, a block, a group, a mute, the push target or the device's own keys; renaming or unlinking a device; getting a token;
+      posting a status; dismissing or removing messages; clearing or searching the history; renewing a file; filing a report; exporting the account;
+      and reading, writing or deleting the vault.
+    - These calls count as 4 requests each:
+      listing a group's members, bans, messages or receipts; listing conversations; listing the former members for a message;
+      searching for users; and listing uploads.
+    - A call that handles many users or groups counts as one extra request for every 4 of them. Examples are creating a group, adding members,
+      listing groups, looking up users and fetching keys.
+    - A search, a message removal, a list of conversations and a vault update cost more if they handle a lot of data. See each call's description.
     - Registration and calls that take a password are also limited to 5 per second, with a burst of 50. This limit applies to each user, and to each
       client address (for IPv6, to each /64 network).
     - The server may delay a rate-limit error by up to 250 ms.

@@ -27,7 +27,7 @@ func connectionRows() []Setting {
 		Name: "accept-rate", Scope: Machine, Doc: "Maximum number of new connections that the node accepts per second. The limit applies only while connected clients are sending messages. Excess connections wait in one queue per subnet. An additional 25% of this rate is reserved for subnets whose queue is empty. If you do not set accept-rate and the node has spare capacity, clients with a valid token can connect at a higher rate",
 		kind: scalar(func(c *Config) *int { return &c.Conns.AcceptRate }, least(number[int](), 1)), isLive: true, formerName: "newcomers",
 	}, {
-		Name: "handshake-timeout", Scope: Machine, Doc: "Time limit for completing the WebSocket handshake, including sending the response to the client",
+		Name: "handshake-timeout", Scope: Machine, Doc: "Time limit for sending the WebSocket handshake response to the client",
 		kind: scalar(func(c *Config) *time.Duration { return &c.Conns.Handshake }, within(duration(), time.Second, time.Hour)),
 	}, {
 		Name: "hello-timeout", Scope: Machine, Doc: "Time limit for a client to send a complete hello frame after the handshake",
