@@ -6,7 +6,7 @@ import { Timer } from "./timer.js";
 import type { Conversation } from "./types.js";
 
 /** The server does not confirm a read mark. One counts as received if its connection stays open this long. */
-const keptMs = 10_000;
+const keptMs = 30_000;
 
 interface Mark {
   order: number;

@@ -138,12 +138,13 @@ test("a read mark waits for drained, and is sent again if its connection breaks"
   const { open, pass } = setUp(t);
   const client = await open();
   client.read("bob", 3);
-  for (const expected of [1, 1, 0]) {
+  // A server that has lost a read mark closes the connection within 15 s.
+  for (const [expected, openForMs] of [[1, 0], [1, 15_000], [1, 30_000], [0, 0]] as const) {
     await socket().welcome();
     assert.deepEqual(socket().take("read"), []);
     await socket().say({ drained: {} });
     assert.equal(socket().take("read").length, expected);
-    if (FakeSocket.all.length === 2) await pass(10_000);
+    await pass(openForMs);
     socket().close(1006);
     await pass(500);
   }
