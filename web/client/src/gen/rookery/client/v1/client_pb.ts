@@ -424,9 +424,9 @@ export type Send = Message<"rookery.client.v1.Send"> & {
   keepOrder: boolean;
 
   /**
-   * known_device pins a direct message to an account: it is a device that the
-   * recipient has or had. If the name has a later owner, the send is refused with
-   * not_found. Set it only if the welcome has checks_known_device.
+   * known_device pins a direct message to an account. It is a device that the recipient has or had.
+   * If the user id now belongs to a newer account, the send is refused with not_found. Set it only
+   * if the welcome has checks_known_device.
    *
    * @generated from field: uint32 known_device = 14;
    */
@@ -574,7 +574,7 @@ export type Typing = Message<"rookery.client.v1.Typing"> & {
   draft: string;
 
   /**
-   * known_device is as in Send. A later owner of the name gets nothing.
+   * known_device works as in Send. A newer account with the same user id receives nothing.
    *
    * @generated from field: uint32 known_device = 5;
    */
@@ -732,7 +732,7 @@ export type Welcome = Message<"rookery.client.v1.Welcome"> & {
   timeToLive?: Duration | undefined;
 
   /**
-   * checks_known_device is set if a send and typing may have known_device.
+   * checks_known_device is set if the server accepts known_device in send and typing frames.
    *
    * @generated from field: bool checks_known_device = 12;
    */
@@ -966,16 +966,16 @@ export type Deliver = Message<"rookery.client.v1.Deliver"> & {
   expires: bigint;
 
   /**
-   * first_device tells the sender's account in a direct message from device 0.
-   * It is that account's lowest device number, or 0 for the name's first owner.
+   * first_device identifies the sender's account in a direct message from device 0. It is that
+   * account's lowest device number, or 0 if no earlier account had the user id.
    *
    * @generated from field: uint32 first_device = 13;
    */
   firstDevice: number;
 
   /**
-   * lifetime is the chat's disappearing timer when the server accepted a plaintext
-   * message. An encrypted message has it in its ciphertext.
+   * lifetime is the chat's disappearing timer at the time when the server accepted a plaintext
+   * message. An encrypted message carries its lifetime in the ciphertext.
    *
    * @generated from field: rookery.client.v1.Lifetime lifetime = 14;
    */
@@ -990,7 +990,8 @@ export const DeliverSchema: GenMessage<Deliver> = /*@__PURE__*/
   messageDesc(file_rookery_client_v1_client, 17);
 
 /**
- * Lifetime repeats a chat's disappearing timer in a message, for devices that have missed the timer.
+ * Lifetime is a copy of the chat's disappearing timer in a message, for devices that missed the
+ * timer.
  *
  * @generated from message rookery.client.v1.Lifetime
  */
@@ -1003,7 +1004,7 @@ export type Lifetime = Message<"rookery.client.v1.Lifetime"> & {
   seconds: number;
 
   /**
-   * time is that of the message that set the timer.
+   * time is the time of the message that set the timer.
    *
    * @generated from field: uint64 time = 2;
    */
@@ -1877,7 +1878,7 @@ export type Post = Message<"rookery.client.v1.Post"> & {
   removedBy: string;
 
   /**
-   * lifetime is as in Deliver.
+   * lifetime has the same meaning as in Deliver.
    *
    * @generated from field: rookery.client.v1.Lifetime lifetime = 11;
    */

@@ -1,1 +1,0 @@
-export{xi as countStored}from"./main-X0uW2tHY.js";

@@ -1,0 +1,1 @@
+export{xi as countStored}from"./main-CjXFDzLt.js";

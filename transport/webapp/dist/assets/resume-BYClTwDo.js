@@ -1,1 +1,0 @@
-import{DeleteAccount as e}from"./account-DLnnB2_T.js";import{Fr as i,Yn as r}from"./main-X0uW2tHY.js";import{n,t}from"./provider-BN0XK7hg.js";async function a(a){let o=n();o?.attempt?.purpose===`delete`&&r(i(e,{issuerToken:(await t(a,o)).issuerToken}))}export{a as resume};
