@@ -4,7 +4,7 @@
 // The first node creates the CA. Its key is a file on every data node, and not in the meta
 // group: a cluster whose certificates have all expired could not elect a leader to read it.
 //
-// A new node has a [Token] with the CA's fingerprint, a secret and some peer addresses. It
+// A new node has a [Token] with the fingerprints of the CA and the data nodes, a secret and some peer addresses. It
 // connects to one with TLS and this package's ALPN protocol, and sends nothing until the server
 // has proved that it has the CA's key. One JSON request and one response follow. The meta group
 // holds a hash of each valid token, so every data node can answer.

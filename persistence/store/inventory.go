@@ -61,7 +61,7 @@ func (v *inventory) tables() (set tableSet, differs bool, err error) {
 	}
 	for _, id := range slices.Sorted(maps.Keys(set)) {
 		if !v.present[id] {
-			return nil, false, fmt.Errorf("%w: %s (if it is from a failed flush, see \"A missing table\" in docs/operators/repair.md)", errNoTable, table.NewFilename(id, v.dir))
+			return nil, false, fmt.Errorf("%w: %s (if it is from a failed flush, see docs/operators/troubleshooting.md#the-log-shows-storage-errors)", errNoTable, table.NewFilename(id, v.dir))
 		}
 	}
 	gap := slices.ContainsFunc(v.records, func(r manifestRecord) bool { return r.afterGap })
