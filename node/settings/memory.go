@@ -1,5 +1,7 @@
 package settings
 
+import "slices"
+
 // roomyMemory is the memory for which the defaults are made. At their bounds, the caches and
 // buffers take about a third of it.
 const roomyMemory = 2 << 30
@@ -12,17 +14,18 @@ func (e *Effective) FitMemory(limit int64) {
 		return
 	}
 	e.fitted = map[string]bool{}
-	c := &e.Config.Node
-	fit(e, "row-cache", &c.RowCache, limit)
-	fit(e, "checkpoint-memory", &c.CheckpointBytes, limit)
-	fit(e, "unread-memory", &c.Conns.Unread, limit)
-	fit(e, "unfinished-memory", &c.Conns.Unfinished, limit)
+	const leastMiB = 4 // which each of these settings accepts
+	for _, s := range Settings() {
+		if _, given := e.from[s.Name]; s.fitsMemory() && !given {
+			bytes := s.value(&e.Config)
+			mib := (bytes.Int() >> 20) * limit / roomyMemory
+			bytes.SetInt(max(mib, leastMiB) << 20)
+			e.fitted[s.Name] = true
+		}
+	}
 }
 
-func fit[T int | int64](e *Effective, name string, bytes *T, limit int64) {
-	const leastMiB = 4 // which each of these settings accepts
-	if _, given := e.from[name]; !given {
-		mib := int64(*bytes>>20) * limit / roomyMemory
-		*bytes, e.fitted[name] = T(max(mib, leastMiB)<<20), true
-	}
+// fitsMemory reports whether FitMemory lowers the setting's default.
+func (s Setting) fitsMemory() bool {
+	return slices.Contains([]string{"row-cache", "checkpoint-memory", "unread-memory", "unfinished-memory"}, s.Name)
 }

@@ -153,3 +153,28 @@ func TestPrintedConfigNamesSources(t *testing.T) {
 		t.Errorf("changed %v, want %v", got, want)
 	}
 }
+
+// Operators save the printed configuration as a node's file. That file must not give a small node the caches of a large one.
+func TestPrintedConfigStillFitsMemory(t *testing.T) {
+	printed, err := Load(nil, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text, err := printed.YAML()
+	if err != nil {
+		t.Fatal(err)
+	}
+	file := filepath.Join(t.TempDir(), "rookery.yaml")
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	e, err := Load([]string{"--config", file}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	e.FitMemory(roomyMemory / 4)
+	if len(e.fitted) != 4 || e.Config.Node.RowCache != 32<<20 {
+		t.Errorf("the row cache has %d bytes, and only these settings were lowered: %v", e.Config.Node.RowCache, e.fitted)
+	}
+}

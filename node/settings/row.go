@@ -90,8 +90,11 @@ func by(roles service.Roles, setting string, conditions ...when) []service.Use {
 func (s Setting) Live() bool { return s.isLive || s.Scope == Service && s.usedBy != 0 }
 
 // differsIfStated reports whether explicitly setting the default value has an effect. A node with an explicit
-// value does not inherit the service's setting, and an explicit accept-rate no longer adapts to the load.
-func (s Setting) differsIfStated() bool { return s.Scope != Machine || s.Name == "accept-rate" }
+// value does not inherit the service's setting, an explicit accept-rate no longer adapts to the load, and an
+// explicit size of a cache or buffer no longer adapts to the node's memory.
+func (s Setting) differsIfStated() bool {
+	return s.Scope != Machine || s.Name == "accept-rate" || s.fitsMemory()
+}
 
 func (s *Setting) value(c *Config) reflect.Value { return reflect.ValueOf(s.kind.field(c)).Elem() }
 
