@@ -144,7 +144,7 @@ func TestResumableUploadLimits(t *testing.T) {
 	tokens := s.People(1, "alice", "bob")
 	alice, bob := s.MediaClient(tokens["alice/1"]), s.MediaClient(tokens["bob/1"])
 	for detail, headers := range map[string][]string{
-		"Upload-Length: must be": {"Upload-Defer-Length: 1"}, "a number of bytes": {harness.TusLength(-1)}, "empty": {harness.TusLength(0)},
+		"Upload-Length: is required": {"Upload-Defer-Length: 1"}, "a number of bytes": {harness.TusLength(-1)}, "empty": {harness.TusLength(0)},
 		"base64": {harness.TusLength(1), "Upload-Metadata: name a.txt"}, "different keys": {harness.TusLength(1), harness.TusMetadata("name", "a", "name", "b")},
 		"type: must be": {harness.TusLength(1), harness.TusMetadata("type", "photo")}, "control": {harness.TusLength(1), harness.TusMetadata("name", "a\r\nb")},
 	} {
