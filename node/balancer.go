@@ -62,8 +62,8 @@ func (d *drainer) awaitBalancer() {
 	}
 }
 
-// leave returns the function that disconnects the clients when the node learns of its removal. From then on
-// the node fails its probes. Before it disconnects the clients, it gives the load balancer time to notice.
+// leave returns the function to call when the node learns of its removal, at which point its health probes start to
+// fail. The function gives the load balancer time to notice the failing probes, and then disconnects the clients.
 func (d *drainer) leave(node string) func() {
 	return func() {
 		d.spawn(func() {

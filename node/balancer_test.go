@@ -11,8 +11,8 @@ import (
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
-// A load balancer that has not noticed a removal would send the clients straight back.
-// A gateway has no data to move, so nothing else delays its removal.
+// A load balancer that has not noticed a node's removal would send the disconnected clients back to that node. The test
+// removes a gateway, which has no data to move, so only the wait for the balancer delays the removal.
 func TestRemovalWaitsForTheBalancer(t *testing.T) {
 	t.Parallel()
 	defer http.DefaultClient.CloseIdleConnections()

@@ -12,10 +12,10 @@ import (
 	"github.com/rookery-im/rookery/transport/session"
 )
 
-// listingStep runs on a loop, and appends a bounded number of its connections to batch.
+// listingStep runs on an event loop, and appends a bounded number of that loop's connections to batch.
 type listingStep func(batch []observe.Connection) (_ []observe.Connection, more bool)
 
-// walkConnections implements observer.Config.Connections. Each loop takes at most one step in a round.
+// walkConnections implements observer.Config.Connections. Each event loop runs at most one listingStep per iteration.
 func (s loopSet) walkConnections(ctx context.Context, closed bool, visit func([]observe.Connection)) error {
 	errs := make([]error, len(s))
 	var walking sync.WaitGroup
@@ -38,7 +38,8 @@ func (s loopSet) walkConnections(ctx context.Context, closed bool, visit func([]
 	return cmp.Or(errs...)
 }
 
-// On a slow processor, listingTime ends a step over open connections before the step reaches limits.ConnectionStep.
+// A step that lists open connections ends after limits.ConnectionStep connections. On a slow processor it ends earlier,
+// once it has run for listingTime.
 const (
 	listingTime  = 2 * time.Millisecond
 	listingChunk = 128 // connections between two checks of listingTime

@@ -11,9 +11,9 @@ import (
 	"github.com/rookery-im/rookery/internal/processor"
 )
 
-// The CPU wait is measured as how late a sleeping goroutine wakes. The sleeps have random lengths, so
-// that they do not synchronise with the period of a CPU quota. The typical wait is the longest wait
-// that cpuLateSamples of the last cpuSamples samples have reached, so a single pause does not count.
+// The CPU wait is the delay with which a sleeping goroutine wakes. The sleeps have random lengths, so that they do not
+// synchronise with the period of a CPU quota. Of the last cpuSamples waits, the cpuLateSamples longest are taken, and
+// the shortest of those is reported. So a single pause does not count.
 const (
 	cpuSampleEvery             = 500 * time.Millisecond
 	cpuSamples, cpuLateSamples = 16, 6
@@ -40,7 +40,8 @@ func (c *cpuWait) run(ctx context.Context) {
 	}
 }
 
-// note records a sleep, how long it took, and the CPU time that the process used meanwhile.
+// note records one sample: the requested sleep time, the actual sleep time, and the CPU time that the process used
+// meanwhile.
 func (c *cpuWait) note(sleep, took, used time.Duration) {
 	c.waits[c.next], c.starved[c.next] = took-sleep, 0
 	if used < took/2 {

@@ -15,12 +15,14 @@ import (
 // not even record that it has delivered an event. So the cluster refuses new messages before the
 // disks are full, until the backlog is delivered.
 
-// hasEventBacklog reports whether webhook events pile up in the shards that the node leads. Without a webhook-url, no event is added.
+// hasEventBacklog reports whether webhook events pile up in the shards that the node leads. Without a webhook-url, the
+// shards queue no new events, so the result is false.
 func hasEventBacklog(health loopHealth, webhookURL string) bool {
 	return webhookURL != "" && health.eventBytes >= limits.WebhookBacklog
 }
 
-// followEventBacklog starts or stops refusing new messages. Only the first loop calls it.
+// followEventBacklog starts or stops refusing new messages, depending on the webhook backlog and the free disk space.
+// It runs only on the event loop Node.first.
 func (l *loop) followEventBacklog() {
 	n := l.node
 	v := n.agent.View()
@@ -44,8 +46,8 @@ func (l *loop) followEventBacklog() {
 	}
 }
 
-// backlogProblem returns the status problem that says that messages are refused. Only the nodes
-// whose disks cause the refusal report it.
+// backlogProblem returns the problem to show in the node's status while the cluster refuses new messages. It returns
+// nil unless this node's own disk is low on space.
 func (d *diskSpace) backlogProblem(limiter *overload.Limiter) *status.Problem {
 	if limiter.DiskLevel() == overload.DiskFine || d.level() == overload.DiskFine {
 		return nil

@@ -22,8 +22,8 @@ import (
 	"github.com/rookery-im/rookery/transport/ws"
 )
 
-// idleSessionBytes is the heap that TestHeapOfIdleSession last measured for one session: its
-// connection (92), its hibernated record (120), its verified token (80), its user's record and
+// idleSessionBytes is the heap size of one idle session, as last measured by TestHeapOfIdleSession. The parts, in
+// bytes, are the connection (92), the hibernated session record (120), the verified token (80), the user's record and
 // attachment (72), and three indexes (20).
 const idleSessionBytes = 384
 
@@ -48,7 +48,8 @@ func TestHeapOfIdleSession(t *testing.T) {
 	crowd := idleCrowd{t: t, node: n, sockets: make([]int, 0, first+counted)}
 	defer crowd.close()
 
-	// Each registration logs a line, and the ring buffer of recent lines grows until it is full.
+	// Fill the ring buffer of recent log lines first. Each registration logs a line, so the buffer's growth would
+	// otherwise be counted as session memory.
 	for range limits.DebugLogBytes >> 10 {
 		n.cfg.Log.Info(strings.Repeat("x", 1<<10))
 	}

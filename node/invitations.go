@@ -16,12 +16,14 @@ import (
 	"github.com/rookery-im/rookery/transport/directory"
 )
 
-// signUpRoute is the web app's sign-up page. The code follows the #, so a browser never sends the code to a proxy.
+// signUpRoute is the web app's sign-up page. The invitation code is appended to this URL fragment. Browsers do not send
+// fragments, so a proxy never sees the code in the URL.
 const signUpRoute = "#/register/"
 
 var codeInLink = regexp.MustCompile(`.*` + signUpRoute + `(\w+)`)
 
-// firstInviteLife is short, because a service manager may store the output that contains the link.
+// firstInviteLife is how long the invitation for the first account is valid. It is short, because the link is printed
+// at startup, and a service manager may store that output.
 const firstInviteLife = time.Hour
 
 // invites creates the cluster's invitations, and checks them for the REST API.

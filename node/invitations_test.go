@@ -40,8 +40,8 @@ func TestStrangersNeedAnInvitation(t *testing.T) {
 	expectRegistration(t, n, http.StatusForbidden, "carol", link)
 }
 
-// Each start prints a link, and a service manager stores all the links. Creating the first
-// account must invalidate every link.
+// Until an account exists, the node prints an invitation link at every start, and a service manager may store them all.
+// Creating the first account must invalidate every link.
 func TestTheFirstAccountEndsThePrintedLinks(t *testing.T) {
 	t.Parallel()
 	n := startReady(t, func(c *Config) { c.PublicURL = "wss://example.org/chat/v1/ws" })

@@ -12,7 +12,8 @@ import (
 	wirepb "github.com/rookery-im/rookery/proto/rookery/wire/v1"
 )
 
-// linkStatus describes the node's links, and the sick nodes, for the status. Only the first loop uses it.
+// linkStatus supplies the node's status report with the state of its links to other nodes, and with the nodes that the
+// router considers sick (unhealthy). Only the event loop Node.first may use a linkStatus.
 type linkStatus struct {
 	routing   *routing
 	roundTrip func(node string) time.Duration
@@ -34,7 +35,7 @@ var linkSymptoms = map[route.Cause]string{
 	wirepb.Finding_LOSS:     "loses packets",
 }
 
-// sicknesses describe a sick node, and say what to check.
+// sicknesses maps each reason why a node can be sick to a description and to advice for the operator.
 var sicknesses = map[route.Cause]status.Problem{
 	wirepb.Finding_BROKEN:   {Kind: "sick-network", Cause: "are broken, although the node is running", Next: "Check its network and its firewall."},
 	wirepb.Finding_FLAPPING: {Kind: "sick-network", Cause: "are flapping", Next: "Check its network, and whether its process or machine is being paused."},

@@ -12,9 +12,9 @@ import (
 	"github.com/rookery-im/rookery/node/internal/observer"
 )
 
-// sampleWaits records what the loop's shards have waited for since the last round, which ended at
-// idleSince. The loop intended to sleep for at most timeout, so it has stalled if it wakes much
-// later. Timing each proposal instead would blame the followers for such a stall.
+// sampleWaits records what the loop's shards have waited for since the loop's previous iteration, which ended at
+// idleSince. The loop meant to sleep no longer than `timeout`, so a much longer gap is recorded as a stall of the loop.
+// Timing each Raft proposal instead would wrongly blame the followers for such a stall.
 func (l *loop) sampleWaits(idleSince time.Time, timeout time.Duration) {
 	previous := l.due.waits
 	if l.polled.Sub(previous) < limits.WaitSampling {
@@ -55,7 +55,8 @@ func (l *loop) awaitedPeers(g *shard.RaftGroup) (peers slowsend.Peers) {
 	return peers
 }
 
-// successionOf returns a shard's latest leader change. Any goroutine but the loop may call it.
+// successionOf returns a shard's latest leader change. It waits for the loop, so it must not be called on the loop's
+// own goroutine.
 func (l *loop) successionOf(ctx context.Context, shard uint32) route.Succession {
 	found := make(chan route.Succession, 1)
 	err := l.call(ctx, func() error {

@@ -26,14 +26,14 @@ import (
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
-// The delay that these tests cause is above their threshold, and too short for an election.
+// The delay that these tests inject is above the slow-send threshold, but too short to trigger an election.
 const (
 	slowThreshold = 200 * time.Millisecond
 	causedDelay   = 400 * time.Millisecond
 )
 
-// delayEnd returns a channel that is closed when a delay that begins now is over. Only the slowed
-// part waits for the channel.
+// delayEnd returns a channel that is closed after causedDelay. Only the component that a test slows down waits on the
+// channel.
 func delayEnd() chan struct{} {
 	end := make(chan struct{})
 	time.AfterFunc(causedDelay, func() { close(end) })
@@ -80,7 +80,7 @@ func holdReads(t *testing.T, n *Node) (release func()) {
 	return sync.OnceFunc(func() { close(held) })
 }
 
-// slowLines collects the lines "slow sends" of a log in the text format.
+// slowLines collects the "slow sends" lines from a text-format log.
 type slowLines chan string
 
 func (l slowLines) Write(line []byte) (int, error) {
@@ -90,8 +90,8 @@ func (l slowLines) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// expect calls cause until a line has all the wanted fields. A busy machine adds delays of its own, which the
-// node is right to report. A field such as "!peer" must be absent.
+// expect calls cause() until a log line has all the fields in want. It retries because a busy machine adds other
+// delays, which the node correctly reports. A "!" prefix, as in "!peer", means that the field must be absent.
 func (l slowLines) expect(t *testing.T, want string, cause func()) {
 	t.Helper()
 	waittest.Every(t, time.Millisecond, testTimeout, want, func() error {
@@ -220,7 +220,8 @@ func TestSlowSendsInACluster(t *testing.T) {
 	waittest.For(t, "the gateway is ready", followers[0].Ready)
 	ann := newSlowSender(t, followers[0])
 
-	// The setting is live: the caused delays are below its default.
+	// Lower the threshold while the nodes run. The injected delays are below the default threshold, so they are logged
+	// only if the change takes effect without a restart.
 	if _, err := leader.cluster.ChangeSettings(t.Context(), func(next *controlpb.Settings) error {
 		next.Values["slow-send"] = fmt.Sprint(int64(slowThreshold))
 		return nil
@@ -237,7 +238,7 @@ func TestSlowSendsInACluster(t *testing.T) {
 		leader.first.conns.Post(func() { <-delayEnd() })
 	}))
 
-	// The gateway is a slow follower too, and does not list itself as a peer.
+	// The sender's gateway is one of the two slow followers, but its log line must name only the other one as a peer.
 	lines.expect(t, fmt.Sprintf("cause=replication to=group leader=%d peer=%d", leader.dir.Number(), followers[1].dir.Number()),
 		ann.bySocket(ann.group, func() { delaySyncs(followers...) }))
 }
@@ -275,7 +276,7 @@ func TestSlowSendsThatFail(t *testing.T) {
 	// A node that stalls while the hook decides does not blame the hook.
 	lines.expect(t, "cause=queue outcome=sent !peer", ann.bySocket(toBob, func() { stallInHook.Store(n) }))
 
-	// A single node has no followers to blame, not even for the end of a sync.
+	// A single node has no followers, so none of a slow sync may be counted as replication time.
 	lines.expect(t, "cause=sync replication=0s !peer", ann.bySocket(toBob, func() { delaySyncs(n) }))
 
 	release := func() {}

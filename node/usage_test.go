@@ -19,8 +19,8 @@ func bytesOf(b observe.Breakdown, kind string) int64 {
 	return 0
 }
 
-// Any node reports the usage of all, finds a mailbox that no checkpoint has written, and identifies
-// a node that hangs. The test is not parallel, because it measures the memory of the process.
+// Any node can report the usage of all nodes. The report includes a mailbox that has not been checkpointed yet, and
+// names a node that hangs. The test is not parallel, because it measures the memory of the process.
 func TestUsage(t *testing.T) {
 	w := &testCluster{t: t}
 	oneLoop := func(c *Config) { c.Loops = 1 }
@@ -40,7 +40,8 @@ func TestUsage(t *testing.T) {
 		return u
 	}
 
-	// Heap memory is classified by function name, so renaming a function could leave a kind empty.
+	// Heap memory is classified by the name of the allocating function, so a rename could silently break the
+	// classification. To detect that, allocate a known amount and check below that it is reported.
 	const planted = 16 << 20
 	if err := data.first.call(t.Context(), func() error {
 		for i := range uint64(planted >> 16) {

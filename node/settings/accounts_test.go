@@ -40,7 +40,8 @@ func TestAccountFaults(t *testing.T) {
 	}
 }
 
-// No listen address makes registration open by default, because a node cannot know who can reach that address.
+// Registration does not default to open, whatever the listen address, because a node cannot know who can reach that
+// address.
 func TestDefaultRegistration(t *testing.T) {
 	for name, row := range map[string]struct {
 		change func(*Config)

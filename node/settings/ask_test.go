@@ -68,7 +68,7 @@ func TestAPrintedFilePassesTheRunningNode(t *testing.T) {
 	}
 }
 
-// A reload with a wrong data directory must not be reported as checked.
+// Checking a reload must fail if no node is running in the data directory, for example because the path is wrong.
 func TestAReloadNeedsARunningNode(t *testing.T) {
 	data := t.TempDir()
 	e := loaded(t, "--data", data)

@@ -6,10 +6,11 @@ import (
 	"strings"
 )
 
-// This file reads what `rookery config` printed up to release 0.9, because operators' configuration
-// files still contain that output. No help, suggestion or output shows the former names.
+// This file supports the output of `rookery config` from release 0.9 and earlier, because operators' configuration
+// files still contain that output. The former names of settings are accepted, but never shown in help, suggestions or
+// other output.
 
-// heapFloor has no effect.
+// heapFloor names an obsolete setting, which is accepted and ignored.
 const heapFloor = "heap-floor"
 
 // byName returns the settings under every name that is accepted.
@@ -31,7 +32,7 @@ func marksDefault(comment string) bool {
 	return strings.HasSuffix(strings.TrimSpace(comment), printedDefault)
 }
 
-// formerDefaults has the defaults of release 0.8 that have changed.
+// formerDefaults maps each setting whose default has changed since release 0.8 to its default in 0.8.
 var formerDefaults = map[string]string{"registration": "open", "history-quota": "1GiB"}
 
 // checkFormerDefault refuses an ambiguous value: a former default that the operator may have

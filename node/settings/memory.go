@@ -2,12 +2,12 @@ package settings
 
 import "slices"
 
-// roomyMemory is the memory for which the defaults are made. At their bounds, the caches and
-// buffers take about a third of it.
+// roomyMemory is the memory size that the default settings assume. When full, the caches and buffers use about a third
+// of that memory.
 const roomyMemory = 2 << 30
 
-// FitMemory tells the node its memory limit. Below roomyMemory, it also lowers the defaults of the caches
-// and buffers in proportion. It changes no value that was given.
+// FitMemory tells the node its memory limit. If the limit is below roomyMemory, FitMemory also scales down the default
+// sizes of the caches and buffers. It does not change sizes that the operator has set.
 func (e *Effective) FitMemory(limit int64) {
 	e.Config.Memory = limit
 	if limit >= roomyMemory {

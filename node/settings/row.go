@@ -89,9 +89,9 @@ func by(roles service.Roles, setting string, conditions ...when) []service.Use {
 // Live reports whether the cluster can change the setting while its nodes run.
 func (s Setting) Live() bool { return s.isLive || s.Scope == Service && s.usedBy != 0 }
 
-// differsIfStated reports whether explicitly setting the default value has an effect. A node with an explicit
-// value does not inherit the service's setting, an explicit accept-rate no longer adapts to the load, and an
-// explicit size of a cache or buffer no longer adapts to the node's memory.
+// differsIfStated reports whether configuring s with a value equal to its default differs from leaving s unset. That is
+// so in three cases. An unset service setting is inherited from the cluster. An unset accept-rate adapts to the load.
+// An unset cache or buffer size adapts to the node's memory.
 func (s Setting) differsIfStated() bool {
 	return s.Scope != Machine || s.Name == "accept-rate" || s.fitsMemory()
 }

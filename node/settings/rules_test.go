@@ -11,8 +11,8 @@ import (
 	"github.com/rookery-im/rookery/transport/session"
 )
 
-// serviceRules returns cluster/control/service/table.gen.go. The meta group needs those columns of the table, and
-// lies below the packages that the table imports.
+// serviceRules generates the content of cluster/control/service/table.gen.go, a copy of some columns of the settings
+// table. The meta group needs those columns, but cannot import this package, which is in a higher layer.
 func serviceRules(t *testing.T) string {
 	var rules, limits, defaults, features, uses, calling strings.Builder
 	c := DefaultConfig()

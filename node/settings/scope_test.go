@@ -53,8 +53,8 @@ func TestFormerDefaultsInAnEditedFile(t *testing.T) {
 	}
 }
 
-// The defaults that release 0.8 printed must neither open registration nor limit the history. The
-// wording of a comment must not decide the outcome.
+// A file with the defaults that release 0.8 printed is refused, because it would open registration and limit the
+// history. Other comments above the "# From: default" line must make no difference.
 func TestFormerDefaultsThatAreMarkedAreRefused(t *testing.T) {
 	for line, today := range map[string]string{"registration: open": "invite", "history-quota: 1GiB": "unlimited"} {
 		for _, comment := range []string{"", "# loopback, unlimited\n"} {

@@ -37,7 +37,7 @@ type Collector struct {
 
 // Bundle is one node's part of the archive. Its JSON is part of the protocol between nodes.
 type Bundle struct {
-	// Zip holds the files. They stay compressed while the node that builds the archive holds the bundles of all nodes.
+	// Zip holds the files. They stay compressed to save memory, because one node holds all bundles at once.
 	Zip     []byte            `json:"zip"`
 	Missing []observe.Missing `json:"missing"`
 }
@@ -96,8 +96,8 @@ func (c Collector) Collect(ctx context.Context, withStatus bool) (Bundle, error)
 	return bundle, err
 }
 
-// start runs a source in a goroutine that nothing waits for, because the source may wait for the
-// lock of a part that hangs.
+// start runs a source in its own goroutine. The goroutine may never end, because the source may need a lock that a hung
+// component holds.
 func start(ctx context.Context, s source) <-chan content {
 	done := make(chan content, 1)
 	go func() {

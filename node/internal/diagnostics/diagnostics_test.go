@@ -14,7 +14,7 @@ import (
 	"github.com/rookery-im/rookery/internal/domain/observe"
 )
 
-// Addresses and URLs come in many spellings, while times and the members' addresses must stay readable.
+// Addresses and URLs must be redacted in every notation. Timestamps and the addresses of cluster members must be kept.
 func TestRedact(t *testing.T) {
 	r := newRedactor(&control.View{Members: []control.Member{{Peer: "10.0.0.1:7947"}, {Gossip: "[fd00::2]:7946"}}})
 	for text, want := range map[string]string{

@@ -11,15 +11,16 @@ import (
 	"github.com/rookery-im/rookery/internal/domain/limits"
 )
 
-// slowSendMark identifies the log line about slow sends. No value can contain it, because the handler escapes quotes.
+// slowSendMark identifies the log line about slow sends. An attribute value cannot contain the mark, because the log
+// handler escapes quotes in values.
 var slowSendMark = []byte(` msg="slow sends"`)
 
 // Logs keeps a node's recent log lines in memory. Slow sends have their own ring buffer, so that
 // other lines cannot evict them. The zero value is ready for use by any goroutine.
 type Logs struct{ general, slowSends ring }
 
-// Tee returns a logger that writes to both log and l. l receives lines regardless of log's level,
-// except for debug lines, which quote what clients have sent.
+// Tee returns a logger that writes to both log and l. The level of log does not affect l, which receives every line at
+// Info level or above. Debug lines are left out because they quote what clients have sent.
 func (l *Logs) Tee(log *slog.Logger) *slog.Logger {
 	recent := slog.NewTextHandler(l, &slog.HandlerOptions{Level: slog.LevelInfo})
 	return slog.New(slog.NewMultiHandler(recent, log.Handler())) // the node's own output may block

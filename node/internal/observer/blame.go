@@ -18,7 +18,8 @@ const OwnStalls = placement.Control
 // send's queue time. The rest of that time can be the election or the retry that the stall caused.
 const stallShare = 4
 
-// leg adds the gateway's knowledge of a shard's leaders to what the replicas have reported.
+// leg holds the waits that a shard's replicas have reported, and the shard's latest leader change as the gateway saw
+// it.
 type leg struct {
 	slowsend.Leg
 	succession route.Succession
@@ -63,18 +64,18 @@ func (l leg) failedLeaders(s slowsend.Send, queue time.Duration) (nodes []uint16
 		}
 	}
 
-	// A send can fail before the election ends.
+	// A send can fail before the election ends, so for a failed send a later leader change also counts.
 	if at := l.succession.At; at.After(s.Began) && (!at.After(s.Ended) || s.Outcome != slowsend.Sent) {
 		nodes = append(nodes, l.succession.Former)
 	}
 	return distinct(nodes)
 }
 
-// covered returns how much of the time between from and to is covered by at least one wait. Waits
-// may overlap, because each loop records a pause of the process.
+// covered returns how much of the interval [from, to] is covered by at least one wait. Waits may overlap, because when
+// the process pauses, every event loop records the same pause.
 func covered(waits []slowsend.Wait, from, to time.Time) (total time.Duration) {
 	byBegin := func(a, b slowsend.Wait) int { return a.Began.Compare(b.Began) }
-	var counted time.Duration // the offset from the time from up to which waits are counted
+	var counted time.Duration // the end of the part already counted, as an offset into the interval
 	for _, w := range slices.SortedFunc(slices.Values(waits), byBegin) {
 		begin, end := max(counted, w.Began.Sub(from)), min(to.Sub(from), w.Ended.Sub(from))
 		if end > begin {

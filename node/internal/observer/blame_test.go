@@ -9,7 +9,8 @@ import (
 	"github.com/rookery-im/rookery/internal/domain/slowsend"
 )
 
-// A paused node is blamed for the delay. The hook and the leader that the node kept waiting are not blamed.
+// A paused node is blamed for the delay. The hook and the shard leader are not blamed when they only waited for that
+// node.
 func TestPausedNodesAreBlamed(t *testing.T) {
 	at := func(ms int) time.Time { return time.UnixMilli(1e12 + int64(ms)) }
 	stall := func(node uint16, from, to int) slowsend.Wait {

@@ -122,7 +122,7 @@ func (t *tally) add(batch []observe.Connection) {
 	}
 }
 
-// result returns the response, and the largest count that the query's limit has cut off.
+// result returns the response, and the largest of the counts that were omitted because of the query's limit.
 func (t *tally) result() (_ observe.Connections, largestOmitted int) {
 	if t.query.By == "" {
 		return observe.Connections{Total: t.total, Connections: t.rows.first()}, 0
@@ -142,7 +142,7 @@ func (t *tally) result() (_ observe.Connections, largestOmitted int) {
 	return observe.Connections{Total: t.total, Counts: counts}, largestOmitted
 }
 
-// ranking finds the first limit items in sort order, and stores at most twice that many.
+// ranking finds the items that sort first. It returns at most `limit` items, and stores at most twice that many.
 type ranking[T any] struct {
 	limit   int
 	compare func(a, b T) int

@@ -78,8 +78,8 @@ func TestConnectionsOfAllNodes(t *testing.T) {
 	})
 }
 
-// The address with the most connections need not be the first on any node. The response indicates
-// whether any node has truncated its counts.
+// The address with the most connections in the cluster need not have the most on any single node. The response
+// indicates whether any node has truncated its list of counts.
 func TestCountsAreSummedBeforeTheLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		one, two := newCluster(nil, nil)

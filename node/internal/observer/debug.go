@@ -44,8 +44,9 @@ func (o *Observer) Debug(ctx context.Context) ([]byte, error) {
 	return diagnostics.Merge(view, self.Number, bundles, failures)
 }
 
-// collectForPeer collects this node's bundle for another node. Only the first limits.DebugStatusNodes
-// members include the status. If every node included it, each pair of nodes would exchange a report.
+// collectForPeer collects this node's bundle for another node. Only the first limits.DebugStatusNodes members add
+// status.json to their bundles. Building that file queries every node, so the number of requests would otherwise be
+// quadratic in the size of the cluster.
 func (o *Observer) collectForPeer(ctx context.Context) (diagnostics.Bundle, error) {
 	position := 0
 	if view := o.cfg.View(); view != nil {

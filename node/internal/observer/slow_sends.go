@@ -115,7 +115,8 @@ func (o *Observer) fetchLeg(ctx context.Context, view *control.View, actor strin
 	return leg
 }
 
-// fetchWaits returns a member's waits during the last period, converted to this node's clock.
+// fetchWaits returns a member's recent waits, going back by the duration `period`. It converts their times to this
+// node's clock.
 func (o *Observer) fetchWaits(ctx context.Context, m control.Member, actor string, period time.Duration) (_ []slowsend.Wait, err error) {
 	var r waitsReport
 	if period += limits.SlowSendsAnswer; m.Node == o.cfg.Node {

@@ -17,8 +17,8 @@ import (
 	"github.com/rookery-im/rookery/persistence/store"
 )
 
-// measureDisk adds up the files of the data directory. It divides the size of the store's tables
-// among kinds in proportion to samples.
+// measureDisk adds up the file sizes in the data directory, by kind of data. The store's table files mix several kinds,
+// so their total size is split in proportion to samples, which holds the sampled bytes of each kind.
 func (m *Meter) measureDisk(samples map[string]int64) observe.Breakdown {
 	kinds := map[string]int64{"media files": m.MediaBytes()}
 	for _, folder := range []string{"tmp", "uploads"} { // skip the stored files, of which there may be millions
@@ -64,7 +64,7 @@ func walk(path string, visit func(name string, bytes int64)) {
 	})
 }
 
-// tableSamples is what the indexes of the stores' tables show.
+// tableSamples holds size estimates, sampled from the indexes of the stores' table files.
 type tableSamples struct {
 	kinds     map[string]int64
 	mailboxes []observe.Mailbox // the largest mailboxes by their bytes in the tables, which may include deleted entries
@@ -90,7 +90,8 @@ func sampleTables(stores []*store.Store) tableSamples {
 
 const mailboxes = "mailboxes"
 
-// kindOfRow names what a row is for. The same byte marks different rows in different kinds of actor.
+// kindOfRow returns the usage category of a row. It needs the actor, because the same mailbox.Kind value has different
+// meanings for different types of actor.
 func kindOfRow(actor string, row mailbox.Kind) string {
 	is := func(prefix string) bool { return strings.HasPrefix(actor, prefix) }
 	isGroup := is(ident.GroupPrefix) || is(branch.Prefix) || is(ident.GroupKeyPrefix)

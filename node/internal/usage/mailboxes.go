@@ -26,8 +26,8 @@ func findMailboxes(ctx context.Context, shards map[uint32]Scan, candidates []obs
 	return largest.list(), errors.Join(errs...)
 }
 
-// countEntries counts and ranks one user's mailbox, or all mailboxes of the shard if user is
-// empty. It reads in short steps, because actors wait for the same workers.
+// countEntries counts and ranks one user's mailbox, or all mailboxes of the shard if user is empty. It reads in short
+// steps, because the workers that run the scan also serve the actors' reads.
 func countEntries(ctx context.Context, scan Scan, user string, largest *ranking) error {
 	defer largest.finishMailbox()
 	actor, rest := user, []byte{byte(mailbox.Entry)}

@@ -62,7 +62,7 @@ func sampleHeap() map[string]int64 {
 	return kinds
 }
 
-// kindOfAllocation returns the kind of the innermost function that allocators lists.
+// kindOfAllocation classifies an allocation by the innermost function in its stack that matches an entry of allocators.
 func kindOfAllocation(stack []uintptr) string {
 	frames := runtime.CallersFrames(stack)
 	for more := true; more; {

@@ -38,7 +38,7 @@ type measurement struct {
 	err   error
 }
 
-// Measure returns this node's part of the response. Concurrent callers share one measurement,
+// Measure returns this node's disk usage, memory usage and largest mailboxes. Concurrent callers share one measurement,
 // which runs on a separate goroutine because a disk may hang.
 func (m *Meter) Measure(ctx context.Context) (observe.Usage, error) {
 	m.mu.Lock()
@@ -85,7 +85,7 @@ func (m *Meter) measure() (observe.Usage, error) {
 // other is the kind for bytes that no rule classifies.
 const other = "other"
 
-// apportion divides bytes among kinds in the ratio of their samples.
+// apportion splits a byte count in proportion to the values in samples, and adds each share to its entry in kinds.
 func apportion(kinds map[string]int64, bytes int64, samples map[string]int64) {
 	var sampled int64
 	for _, n := range samples {

@@ -59,7 +59,7 @@ func TestFindMailboxes(t *testing.T) {
 	}
 }
 
-// In a store that is too large to read, the tables' candidates are still counted.
+// Even if a store is too large to scan in full, the mailboxes that look largest in its table indexes are counted.
 func TestCandidatesComeFirst(t *testing.T) {
 	shards := shardWith(t, map[string]int{"g_a": 9000, "zebedee": 3000}, 3)
 	found, err := findMailboxes(t.Context(), shards, []observe.Mailbox{{User: "zebedee", Shard: 1}})
