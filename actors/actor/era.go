@@ -47,13 +47,14 @@ func IsFloor(order uint64) bool { return order >= FirstEra.Floor() && order%(1<<
 func SameEra(a, b uint64) bool { return a>>eraShift == b>>eraShift || max(a, b) < FirstEra.Floor() }
 
 const (
-	// numbersPerMilli exceeds the average rate at which one counter issues numbers. At this rate, a
-	// seq stays below FirstEra's floor for eight years.
+	// numbersPerMilli is the slope of StartFloor's line. It must exceed the average rate at which any one counter
+	// issues numbers. At this slope, a seq stays below FirstEra's floor for eight years.
 	numbersPerMilli = 16
-	// lap is the step by which StartFloor raises its line. It equals 50 days at numbersPerMilli, and
-	// also the distance between the floors of two eras that begin 4.6 hours apart.
+	// lap is the step by which StartFloor raises its line. The line rises by one lap in 50 days. The floors of two eras
+	// that begin 4.6 hours apart also differ by one lap.
 	lap = 1 << 36
-	// burstMillis is how far a new counter may run ahead of the clock before StartFloor adds a lap.
+	// burstMillis allows for a burst on a new counter: StartFloor adds no lap until the counter exceeds the value that
+	// the line will have this many milliseconds later.
 	burstMillis = 1000
 )
 

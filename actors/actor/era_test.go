@@ -13,7 +13,7 @@ const (
 	year = 365 * day
 )
 
-// counter issues numbers in the same way as the actors.
+// counter models an actor's counter, such as a user's seq: each new value is above the last and above StartFloor.
 type counter struct {
 	ctx           Context
 	last, created uint64
@@ -35,14 +35,14 @@ func (c *counter) next() uint64 {
 	return c.last
 }
 
-// nextOfLastRelease is the method next as release 0.9 implements it.
+// nextOfLastRelease returns the value that counter.next would return in release 0.9.
 func (c *counter) nextOfLastRelease() uint64 {
 	c.last = max(c.last, (c.ctx.Started-min(c.ctx.Started, c.created))*numbersPerMilli) + 1
 	return c.last
 }
 
-// While clocks are correct, a 0.9 node issues the same numbers. So nodes of both releases can
-// take turns as leader, and each can start from a snapshot that the other has written or run on.
+// While clocks are correct, release 0.9 and this release issue the same numbers. So nodes of both releases can take
+// turns as leader, and either release can start from a disk snapshot that the other release has used.
 func TestStartFloorIsThatOfTheLastRelease(t *testing.T) {
 	random := rand.New(rand.NewPCG(seedtest.Seed(t), 0))
 	c := newCounter()
@@ -56,7 +56,7 @@ func TestStartFloorIsThatOfTheLastRelease(t *testing.T) {
 	}
 }
 
-// A node of 0.9 leaves no record of a clock that was ahead, so the counter itself must reveal the wrong clock.
+// Release 0.9 does not record that its clock was ahead, so StartFloor must detect this from the counter's value alone.
 func TestStartFloorAfterAWrongClockInTheLastRelease(t *testing.T) {
 	c := newCounter()
 	c.startAfter(30 * time.Minute)
@@ -76,7 +76,8 @@ func TestStartFloorAfterAWrongClockInTheLastRelease(t *testing.T) {
 	}
 }
 
-// A restart by itself uses up no numbers: only elapsed time and wrong clocks do. A counter skips once per start.
+// How far a counter skips depends on elapsed time and on wrong clocks, not on the number of restarts. A counter skips
+// at most once per start of the node.
 func TestStartFloorBounds(t *testing.T) {
 	for name, tc := range map[string]struct {
 		starts     int

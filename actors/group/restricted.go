@@ -15,12 +15,12 @@ import (
 // and delete their own messages. The group cannot tell reactions and deletions from other encrypted
 // CONTROL messages. So the group marks these messages, and the receiving devices check their content.
 
-// restrictedMark is the mention that marks an encrypted message from a member who may not send.
-// It is not a valid user id, so no client can send it.
+// restrictedMark is added to the mentions of an encrypted message from a non-admin, in a group where only admins may
+// send. The mark is not a valid user id, so a client cannot set it.
 const restrictedMark = "*restricted"
 
-// isOpenToMembers reports whether every member may send m, even where only admins may send. It is
-// false in a channel, whose posts have too many recipients.
+// isOpenToMembers reports whether every member may send m, even in a group where only admins may send. It always
+// returns false for a channel, because a channel's messages have too many recipients.
 func isOpenToMembers(g *group, m *nodepb.Send) bool {
 	if g.channel != nil || m.GetKind() != uint32(clientpb.Kind_CONTROL) {
 		return false
@@ -32,7 +32,7 @@ func isOpenToMembers(g *group, m *nodepb.Send) bool {
 	return content.GetReaction() != nil || content.GetDelete() != nil
 }
 
-// restrict prepares a message from a member who may not send. It turns off the message's
+// restrict prepares a message from a non-admin, in a group where only admins may send. It turns off the message's
 // notifications, and adds restrictedMark if the message is encrypted.
 func restrict(m *storepb.Message) {
 	isUser := func(mention string) bool { return !strings.HasPrefix(mention, "*") }

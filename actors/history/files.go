@@ -71,8 +71,8 @@ func FilesOfSend(m *nodepb.Send) []string {
 	return FilesOf(&storepb.Message{Kind: m.GetKind(), Payload: m.GetPayload(), Media: m.GetMedia()})
 }
 
-// RenewFiles restarts the time to live of a send's files, so that they last as long as the
-// message can stay queued. The outbox must have room.
+// RenewFiles restarts the time to live of the files attached to m, so that the files last as long as the message can
+// stay queued. The caller must check that the outbox has room for the returned relays.
 func RenewFiles(ctx *actor.Context, holder string, m *nodepb.Send) (relays []actor.Effect) {
 	for _, id := range FilesOfSend(m) {
 		relays = append(relays, relayHold(id, &storepb.MessageHold{Holder: holder, Sent: ctx.Now}))

@@ -27,7 +27,7 @@ func SeldomRead(key []byte) bool {
 	return n > 0 && len(key) > 1+n && key[1+n] != 'c'
 }
 
-// IsRow reports whether a kind of row, of a user or a group, belongs to its history.
+// IsRow reports whether rows of this kind store the message history of a user or a group.
 func IsRow(kind byte) bool { return kind == HeadRow || kind == dataRow || kind == purgeRow }
 
 // DirectPosition orders a direct message as clients do: by time, and then by sender.

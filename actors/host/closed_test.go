@@ -108,7 +108,8 @@ func TestClosedGroupIsOnlyRead(t *testing.T) {
 	c.expectReads("alice")
 }
 
-// The backend removes a reader, even the owner, and a deleted account leaves. The other readers keep their access.
+// A reader of a closed group loses access when the backend removes the reader (even the owner), or when the reader's
+// account is deleted. The other readers keep their access.
 func TestReadersLeaveAClosedGroup(t *testing.T) {
 	c := chatKeeping(t, actor.Forever)
 	phones := c.team("alice", "bob2", "carol")
@@ -155,7 +156,7 @@ func (c *chat) askEach(first, end int, request func(group string) (to string, _ 
 	return answers
 }
 
-// An account with more groups than one step can leave is deleted in several steps, and remains in no group.
+// If an account has too many groups to leave in one step, its deletion takes several steps and still leaves them all.
 func TestDeletedAccountLeavesManyGroups(t *testing.T) {
 	t.Run("closed", func(t *testing.T) { deleteBotInGroups(t, 300, 320) })
 	t.Run("open", func(t *testing.T) { deleteBotInGroups(t, 0, limits.GroupsPerUser+10) })

@@ -236,8 +236,8 @@ func TestRunOfMessagesSharesANotice(t *testing.T) {
 	}
 }
 
-// A long list does not fit into the row cache, so each read of the store counts. The first peers
-// have more rows than a scan takes, and the list must still have the later peers' rows.
+// A long conversation list does not fit into the row cache, so listing it must need few reads of the store. The list
+// must also be complete when the first peers' rows alone exceed a scan's row limit.
 func TestLongListNeedsFewReads(t *testing.T) {
 	c := newListChat(t)
 	bob := c.register("bob2")

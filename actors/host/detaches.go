@@ -11,10 +11,10 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// detaches handles the disconnects of inactive actors. A hundred thousand may arrive at once, and
-// none may be refused. Most need no rows (actor.Kind.Detach). The remaining actors are loaded a
-// few at a time, so that the loop and the Loader stay available for inputs that a client is
-// waiting for. Cached actors also wait their turn, because the cache may lack one of their rows.
+// detaches handles client disconnects for inactive actors. A hundred thousand disconnects may arrive at once, and none
+// may be refused. Most are handled without loading the actor (actor.Kind.Detach). For the rest, actors are loaded a few
+// at a time, so that the loop and the Loader stay available for inputs that a client is waiting for. This limit also
+// applies to an actor whose rows are cached, because the cache may lack one of the rows.
 type detaches struct {
 	shard *Shard
 

@@ -238,8 +238,8 @@ func TestDisconnectsOfCachedUsersTakeTurnsToo(t *testing.T) {
 	}
 }
 
-// The first scan for deadlines would load every connected user a second time. Later scans must
-// load connected users, because a deadline may have come within the horizon.
+// A new leader's first scan for deadlines skips connected users, because the leader has already loaded them once. Later
+// scans must load these users, because a deadline may by then be near enough to need a timer.
 func TestFirstDeadlineScanSkipsConnectedUsers(t *testing.T) {
 	w := newPhones(t)
 	w.connect("bob", 20)
@@ -261,7 +261,8 @@ func TestFirstDeadlineScanSkipsConnectedUsers(t *testing.T) {
 	}
 }
 
-// Only a loaded user actor buffers typing and signals for a device that is between two long polls.
+// Between two long polls of a device, the user's actor buffers typing indicators and signals in memory. So the actor
+// must not hibernate before the next poll is due.
 func TestPollingUserStaysActiveUntilItsNextPoll(t *testing.T) {
 	w := newPhones(t)
 	w.link("bob")

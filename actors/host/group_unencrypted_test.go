@@ -16,8 +16,8 @@ import (
 
 func encrypting() *nodepb.UpdateGroup { return &nodepb.UpdateGroup{Encrypted: proto.Bool(true)} }
 
-// tellsGroup reports whether an action of bob2 sends an update to the group, whose shard has no
-// leader during the action.
+// tellsGroup reports whether action makes bob2's actor send an update to the group. The group's shard has no leader
+// during the action, so any update stays in the outbox, where tellsGroup counts it.
 func (c *chat) tellsGroup(action func()) bool {
 	c.rest()
 	c.shards[1].Follow()
@@ -33,7 +33,7 @@ func linking() *nodepb.Ask {
 	return &nodepb.Ask{Body: &nodepb.Ask_LinkDevice{LinkDevice: &nodepb.LinkDevice{}}}
 }
 
-// A user may be in a thousand groups, and a login would otherwise write to every group.
+// A user may be in a thousand groups. If unencrypted groups were not skipped, each login would write to all of them.
 func TestNewDevicesSkipUnencryptedGroups(t *testing.T) {
 	c := newChat(t, 100)
 	bob := c.team("ann1", "bob2")[1]
@@ -52,7 +52,8 @@ func TestNewDevicesSkipUnencryptedGroups(t *testing.T) {
 	}
 }
 
-// A node of 0.9 would encrypt the group without a notice.
+// Below level 14, a node of release 0.9 may turn on a group's encryption without notifying the members. So members must
+// report new devices to every group.
 func TestNoGroupIsSkippedBeforeLevel14(t *testing.T) {
 	c := newChat(t, 100)
 	c.level = feature.Level13
@@ -94,7 +95,8 @@ func TestNoticeOvertakesTheAddition(t *testing.T) {
 	}
 }
 
-// These bytes are a fixture of level 14: a member's row of an unencrypted group, from this era and from another.
+// These bytes are a user's membership row for an unencrypted group, as level 14 stores it. The first row is from the
+// current era, and the second is from another era.
 func TestStoredUnencryptedMembership(t *testing.T) {
 	for row, told := range map[string]bool{"\x08\x01\x28\x01": false, "\x08\x01\x28\x07": true} {
 		c := newChat(t, 100)

@@ -8,9 +8,10 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// Removing a message must find the message's webhook events, and a queue can hold millions of events while the
-// receiver is down. So an event that is added to a long queue gets an index row. An event that is added to a short
-// queue needs no index row: at most one window of events can ever precede it, and a removal scans that window.
+// When a message is removed, its webhook events must be found, and a queue can hold millions of events while the
+// receiver is down. So an event that is added to a long queue gets an index row. A queue is short if it holds less than
+// one window (windowJobs and windowSize). An event that is added to a short queue needs no index row, because the event
+// stays within the first window, which a removal always scans.
 
 // index adds the index row of the queue's newest job to batch b, if the job needs one.
 func (q *jobQueue) index(b *batch, j *storepb.Job) {

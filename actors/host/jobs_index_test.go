@@ -15,7 +15,7 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// report enqueues an event for each of the messages first to last, whose ids are their numbers.
+// report enqueues one webhook event for each message number from first to last. The number is the message's id.
 func (w jobWorld) report(first, last int) {
 	for i := first; i <= last; i++ {
 		e := &storepb.WebhookEvent{User: "bob", Message: &storepb.Message{From: "alice", Id: fmt.Append(nil, i)}}

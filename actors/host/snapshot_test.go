@@ -13,8 +13,9 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// Clients keep seqs, channel orders, epochs and vault versions that a rollback to a disk snapshot has undone. If the
-// clock has been correct since the snapshot, no undone position covers a new position, whatever happened before.
+// After a rollback to a disk snapshot, clients still remember positions (seqs, channel orders, epochs and vault
+// versions) that the server has lost. No new position may be mistaken for one that a client has already seen. This must
+// hold if the clock has been correct since the snapshot, even if the clock was wrong earlier.
 func TestNoPositionIsReusedAfterASnapshot(t *testing.T) {
 	for _, seed := range seedtest.Seeds(t, 40) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -71,7 +72,7 @@ func TestCorrectedClockSkipsSeqsOnce(t *testing.T) {
 
 const news = "g_news"
 
-// rollbacks is a cluster of three nodes that take turns as leader, with the positions that its clients remember.
+// rollbacks simulates three nodes that take turns as leader, and records the counter values that clients have seen.
 type rollbacks struct {
 	*chat
 	random    *rand.Rand
@@ -106,7 +107,7 @@ func newRollbacks(t *testing.T, seed uint64) *rollbacks {
 
 func (r *rollbacks) pass(d time.Duration) { r.now += uint64(d.Milliseconds()) }
 
-// restart starts all nodes, a little apart.
+// restart restarts all nodes, 100 ms apart.
 func (r *rollbacks) restart() {
 	for i := range r.started {
 		r.pass(100 * time.Millisecond)
@@ -122,7 +123,8 @@ func (r *rollbacks) changeLeader() {
 	}
 }
 
-// misleadClock runs with a wrong clock for a while. The guarantee then applies only to later snapshots.
+// misleadClock runs the cluster with a wrong clock for a while. It discards the earlier snapshots, because a rollback
+// to one of them may reuse positions.
 func (r *rollbacks) misleadClock() {
 	off := pick(r.random, 20*time.Second, 30*time.Minute, 3*time.Hour, 400*24*time.Hour, -30*time.Minute, -400*24*time.Hour)
 	r.misled, r.snapshots = true, nil
@@ -176,7 +178,7 @@ func (r *rollbacks) replaceVault() {
 	r.vault = 0
 }
 
-// useCounters takes a position from some of the counters. The other counters stay idle.
+// useCounters advances a random subset of the counters, and checks their new values.
 func (r *rollbacks) useCounters() {
 	bobs := fmt.Sprint(" of the Bob of ", r.accounts["bob"])
 	if r.random.IntN(3) > 0 {
@@ -202,8 +204,9 @@ func (r *rollbacks) useCounters() {
 	}
 }
 
-// note checks a counter's newest value. An undone position may be above that value only after a wrong
-// clock, and the server then refuses that position. So the counter must not pass the undone position later.
+// note records a counter's newest value, and checks that each value still in use is above all values issued before it.
+// There is one exception. After a wrong clock, a rolled-back value may be above the newest value, because the server
+// refuses such a value from a client. The exception ends if the counter reaches the rolled-back value.
 func (r *rollbacks) note(counter string, newest uint64) {
 	r.t.Helper()
 	given := r.given[counter]

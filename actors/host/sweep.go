@@ -109,9 +109,10 @@ func (w *sweeper) visit(ids []string, more bool) {
 	})
 }
 
-// isKnownToHaveNoDeadline reports whether this pass can skip a hibernated actor that has no timer. Only
-// a loaded core marks an attachment as caught up. An actor with such an attachment therefore hibernated
-// in this term, with no deadline before the horizon. Checking it in the second pass is early enough.
+// isKnownToHaveNoDeadline reports whether the term's first pass can skip a hibernated actor that has no timer. Only a
+// loaded actor sets CaughtUp on an attachment, so an actor with such an attachment was loaded in this term. That actor
+// would have a timer if it had a deadline before actorTable.horizon. The second pass is early enough to find a later
+// deadline.
 func (w *sweeper) isKnownToHaveNoDeadline(attachments []actor.Attachment) bool {
 	return w.first && !w.all && slices.ContainsFunc(attachments, func(a actor.Attachment) bool { return a.CaughtUp })
 }

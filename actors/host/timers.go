@@ -15,9 +15,9 @@ const (
 	// retryDelay is the time in milliseconds after which a deadline or a
 	// hibernation that was not possible is tried again.
 	retryDelay = 1000
-	// briefIdle replaces Config.Idle for an actor that is empty or has had only Brief inputs. Most
-	// such actors get no input for hours, and each takes some kilobytes. A reconnect storm, a bulk
-	// import or a client that invents names would otherwise fill the memory with them.
+	// briefIdle replaces Config.Idle for an actor that is empty or has had only inputs with the trait Brief. Most such
+	// actors get no further input for hours, and each uses a few kilobytes. With a longer idle time, they would fill
+	// the memory during a reconnect storm, a bulk import, or a flood of requests for nonexistent names.
 	briefIdle = time.Second
 )
 

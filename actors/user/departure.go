@@ -7,11 +7,13 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// The step that deletes an account also leaves the groups on the account's list. Two sets of groups can
-// be too large for one step, so the account leaves them beforehand: the groups of a bot that is in many
-// groups, and the account's former groups. Former groups matter because a closed group keeps its readers.
+// When an account is deleted, the same step removes the account from its current groups. Two sets of groups can be too
+// large for one step, so the account leaves them in earlier steps: the current groups of a bot that is in many groups,
+// and the account's former groups. Former groups are included because the account may still have read access to a group
+// that was closed.
 
-// A departure leaves leaveAtOnce groups per step, and pauses between steps so that the outbox can drain.
+// Before its deletion, an account leaves leaveAtOnce groups per step. It pauses between steps so that the outbox can
+// drain.
 const (
 	leaveAtOnce = 256
 	leavePause  = 200 * time.Millisecond
@@ -28,8 +30,9 @@ type departure struct {
 	formerListed   bool     // the last page of former groups has been read
 }
 
-// depart leaves some groups, and reports whether one step can leave the rest. If not, the deletion is
-// retried after a pause. A retried request replaces the earlier request, and keeps the progress made so far.
+// depart removes the account from one batch of groups, and reports whether the remaining groups fit into one step. If
+// they do not, the deletion continues after a pause. If the caller retries, its new request replaces the earlier one,
+// and the deletion continues where it stopped.
 func (f memberships) depart(ask *nodepb.Ask) bool {
 	u := f.u
 	if u.departure == nil {

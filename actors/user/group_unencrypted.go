@@ -11,11 +11,11 @@ import (
 // the user joins. If the group turns on encryption later, it sends a notice to each member. A
 // member that has skipped a change since joining then reports the change.
 //
-// Until the notice arrives, the group counts as late (see group_epochs.go). No group may learn
-// late that a device was removed, so a removal is reported to every group.
+// So a newly encrypted group may learn of a new device late, which is safe (see group_epochs.go). Learning late of a
+// removed device is not safe, so a removal is reported to every group.
 
-// skipUnencrypted returns the groups that must be told about a new device or new keys. If it
-// skips any group, it records that in the account.
+// skipUnencrypted returns the groups that must be told about a new device or new keys. If it skips any group, it
+// increments the account's SkippedChanges.
 func (f memberships) skipUnencrypted() []string {
 	all := f.ids()
 	told := slices.DeleteFunc(slices.Clone(all), f.isUnencrypted)
@@ -33,8 +33,9 @@ func (f memberships) isUnencrypted(id string) bool {
 	return era != 0 && era == f.u.ctx.Era.Mark()
 }
 
-// noteUnencrypted marks the new membership row of a group as unencrypted. It does so only if the reservation's row
-// exists, because only that row shows whether the group's encryption notice arrived before the user was added.
+// noteUnencrypted records in a new membership row that the group is unencrypted. The group's encryption notice can
+// arrive before the user is added, and is then recorded only in the reservation row. So noteUnencrypted does nothing if
+// the reservation row is missing or records such a notice.
 func (f memberships) noteUnencrypted(id string, row *storepb.MembershipRow, era uint32) {
 	if reservation := f.rows.Get(id); era != 0 && reservation != nil && !reservation.GetEncrypted() {
 		row.UnencryptedEra, row.SkippedChanges = era, f.u.account.GetSkippedChanges()

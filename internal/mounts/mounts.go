@@ -34,7 +34,8 @@ func Check(path string) error {
 func check(path, fstab, mountTable string) error {
 	mounted := readTable(mountTable)
 	for i, point := range readTable(fstab) {
-		// Not every system lists its mounts. Resolving the mount point of a dead network disk would hang.
+		// mounted is nil on a system that does not list its mounts. Skip a mounted disk before resolving its mount
+		// point, because resolving would hang on an unreachable network disk.
 		if point == "" || mounted == nil || slices.Contains(mounted, point) {
 			continue
 		}

@@ -28,8 +28,8 @@ func TestCheckComparesTheTables(t *testing.T) {
 	}
 }
 
-// Either the mount table or the node may refer to a directory through a symlink. A line that
-// describes no disk does not block the start.
+// Both /etc/fstab and the checked path may refer to a directory through a symlink. An fstab line that describes no
+// disk, such as a swap entry, must not fail the check.
 func TestCheckFollowsLinks(t *testing.T) {
 	root, err := filepath.EvalSymlinks(t.TempDir())
 	if err != nil {

@@ -42,8 +42,8 @@ func limit(root fs.FS, cores float64) float64 {
 	return cores
 }
 
-// Waited returns how long this process's threads were runnable without running, because other
-// threads had the cores or a quota was used up. It is 0 outside Linux.
+// Waited returns how long this process's threads have waited for a CPU, because the cores were busy or a CPU quota was
+// used up. It returns 0 outside Linux.
 func Waited() time.Duration { return waited(os.DirFS("/")) }
 
 func waited(root fs.FS) (sum time.Duration) {

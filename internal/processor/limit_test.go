@@ -13,7 +13,7 @@ func filesOf(texts map[string]string) fstest.MapFS {
 	return root
 }
 
-// A node at its quota must not seem to have the machine's cores to spare.
+// Limit must honor the cgroup's CPU quota, or a throttled node would seem to have idle cores.
 func TestLimitIsTheLowestQuota(t *testing.T) {
 	const self, mount = "proc/self/cgroup", "sys/fs/cgroup/"
 	for name, c := range map[string]struct {

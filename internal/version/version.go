@@ -22,7 +22,8 @@ var (
 	commit string
 )
 
-// Number returns the text of VERSION. The SDKs use it, because the commit of a program that imports them is not Rookery's.
+// Number returns the text of the file VERSION, without a commit. The SDKs use Number, because the commit in their build
+// information would be that of the importing program, not Rookery's.
 func Number() string { return strings.TrimSpace(number) }
 
 // String returns a release's number, such as 0.4.0. Any other build gets -dev, and its commit if

@@ -15,7 +15,8 @@
 //
 // The file refused-copy keeps a directory that was recognised as a copy from starting.
 // The file issuer-keys.json has an identity provider's last public keys (package keyset).
-// The file local-admin-token admits a caller of the admin address whom the node cannot identify (package adminkey).
+// The file local-admin-token has a token that grants access to the admin address when the node cannot otherwise
+// identify the caller (package adminkey).
 //
 // A lost part is never mistaken for an empty one. After Established, Open refuses a
 // directory without its log or store, and one that has them but no identity. Before

@@ -98,7 +98,8 @@ func (e *Eraser) SetWithin(within time.Duration) {
 	}
 }
 
-// Hurry starts the next pass as soon as possible, and with a short pause. Any goroutine may call it.
+// Hurry starts the next pass as soon as possible, and limits the pause within that pass to shortPause. Any goroutine
+// may call Hurry.
 func (e *Eraser) Hurry() {
 	e.hurried.Store(true)
 	e.wake()

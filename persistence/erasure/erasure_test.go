@@ -139,7 +139,7 @@ func TestPassWaitsForAFollower(t *testing.T) {
 	})
 }
 
-// A node that is short of space cannot wait half an hour for the space of deleted rows.
+// A node that is low on disk space cannot wait half an hour for the next pass to free the space of deleted rows.
 func TestHurry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &fake{start: time.Now()}

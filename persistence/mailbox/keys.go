@@ -49,7 +49,8 @@ const (
 	JobIndex Kind = 'I' // JobIndexPrefix, number 8: empty
 )
 
-// JobIndexPrefix returns the common prefix of the key suffixes that index one message's events in a queue.
+// JobIndexPrefix returns the prefix that selects the index rows of one message's events in a queue. In a key, the
+// prefix follows the row kind JobIndex.
 func JobIndexPrefix(queue byte, message []byte) []byte {
 	return append([]byte{queue, byte(len(message))}, message...)
 }

@@ -23,14 +23,14 @@ func cacheOfUsers(t *testing.T, bytes int) *Cache {
 
 func userKey(user int, suffix string) []byte { return key("u%07d%s", user, suffix) }
 
-// keepUser gives a user a row, a row that is known to be absent, and a complete scan.
+// keepUser caches three things for a user: a row, the absence of another row, and the result of a complete scan.
 func keepUser(c *Cache, user int) {
 	c.keep(userKey(user, "a"), bytes.Repeat([]byte{byte(user)}, user%300), true)
 	c.keep(userKey(user, "b"), nil, false)
 	c.keepScan(scanResult{prefix: userKey(user, "c"), rows: []Row{{userKey(user, "c1"), []byte("x")}}})
 }
 
-// Packing must keep rows of every length, and also what the part knows to be absent.
+// Packing a part must preserve rows of every length, and also the record of which rows are absent.
 func TestColdPartKnowsWhatItKnewWarm(t *testing.T) {
 	const users = 3 * manyUsers
 	c := cacheOfUsers(t, testCacheBytes)
@@ -97,7 +97,7 @@ func TestFullCacheDropsTheOldestParts(t *testing.T) {
 	}
 }
 
-// Large groups that are in use must not be packed and unpacked at each turn.
+// The parts of large, busy groups must stay warm, or each access would unpack one part and pack another.
 func TestLargePartsInUseStayWarm(t *testing.T) {
 	const groups = 32
 	c := cacheOfUsers(t, DefaultCacheBytes)

@@ -138,9 +138,9 @@ func (c Config) badger() badger.Options {
 	o.Logger = badgerLog{log: c.Logger, m: c.Metrics}
 	o.MemTableSize = c.memTableSize()
 	o.NumMemtables = memTables
-	// Tables double with each level below the base, and a compaction builds several in memory. This
-	// setting cut peak memory by 20% while a store grew to 1 GB. SmallMemTables does not change the
-	// size, so that the base level stays the same.
+	// The table size doubles with each level below the base level, and a compaction builds several tables in memory. A
+	// larger base level therefore saves memory: 20% at the peak, measured while a store grew to 1 GB. BaseLevelSize
+	// ignores SmallMemTables, so that changing that option does not move the base level.
 	o.BaseLevelSize = max(o.BaseLevelSize, 2*c.MemTableBytes)
 	o.NumCompactors = compactors
 	o.ValueLogFileSize = mib // the minimum; it stays empty

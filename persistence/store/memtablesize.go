@@ -17,9 +17,10 @@ func (c Config) memTableSize() int64 {
 	return c.MemTableBytes
 }
 
-// logsMayOverflow reports whether a crash may have left a log that was written for a larger memtable than the
-// store now uses. Badger replays each log into one memtable, and ends the process if the memtable overflows.
-// Badger creates a log with twice the size of the memtable, and truncates the log during a replay.
+// logsMayOverflow reports whether a crash may have left a log that was written for a larger memtable than the store now
+// uses. Badger replays each log into one memtable, and ends the process if the memtable overflows. A log is known to
+// fit only if its file has the size that Badger would now create: twice the memtable size. A smaller file may be a
+// large log that an earlier replay has truncated.
 func (c Config) logsMayOverflow(logs []string) bool {
 	return c.memTableSize() < c.MemTableBytes && slices.ContainsFunc(logs, func(path string) bool {
 		info, err := os.Stat(path)

@@ -27,8 +27,9 @@ func (o *openStores) remove(s *Store) {
 	delete(o.stores, s)
 }
 
-// tableBytes runs at each scrape, because Badger flushes and compacts at any time. tableBytes must not call DB.Tables,
-// which reads each table's mapped index: a page fault there would stall the garbage collector, and therefore the loops.
+// tableBytes sums the tables' sizes at each metrics scrape, because Badger flushes and compacts at any time. It must
+// not call DB.Tables, which reads each table's memory-mapped index. A page fault in that read would stall the garbage
+// collector, and therefore the event loops.
 func (o *openStores) tableBytes() (size float64) {
 	o.mu.RLock()
 	defer o.mu.RUnlock()

@@ -27,7 +27,7 @@ func tablesOfTwoKinds(t *testing.T) string {
 	return dir
 }
 
-// The gauge must not wait for the hourly maintenance, or for a purge.
+// The table size metric must be current even before the hourly maintenance or a purge has run.
 func TestTableBytesIsAlwaysCurrent(t *testing.T) {
 	c := small(tablesOfTwoKinds(t))
 	s := open(t, c)
@@ -51,7 +51,7 @@ func TestTableBytesIsAlwaysCurrent(t *testing.T) {
 	}
 }
 
-// The indexes alone tell how the tables' bytes divide among keys.
+// SampleTables must find how many bytes each key prefix uses, although it reads only the tables' indexes.
 func TestSampleTables(t *testing.T) {
 	s := open(t, small(tablesOfTwoKinds(t)))
 	sizes := map[byte]int64{}

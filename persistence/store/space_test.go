@@ -12,7 +12,7 @@ import (
 	"github.com/rookery-im/rookery/internal/testing/waittest"
 )
 
-// A node that has used up its reserve still serves clients, so it must be able to start again.
+// A node still serves clients when its free disk space is below the reserve, so it must also be able to restart then.
 // TestStartOnANearlyFullDisk in e2e/crashes covers a disk that is too full for a start.
 func TestOpenNeedsNoReserve(t *testing.T) {
 	s, err := Open(Config{

@@ -125,9 +125,10 @@ func openStore(cfg Config) (*Store, error) {
 	if fitsQueue && !cfg.logsMayOverflow(logs) {
 		return openBadger(cfg, memTables)
 	}
-	// A crash during a write stall left more logs than Badger queues. Its Open would wait for a flush, the
-	// flush for a compaction, and the compaction for the guard, which waits for Open. So first open the store
-	// with a longer queue, to flush the logs. This temporary store's memtables are large enough for any log.
+	// A crash left a log that may overflow a small memtable, or more logs than Badger's flush queue holds. With too
+	// many logs, Badger's Open would deadlock: Open waits for a flush, the flush waits for a compaction, the compaction
+	// waits for the guard, and the guard waits for Open. So first flush the logs by opening the store temporarily, with
+	// full-size memtables and a queue that is long enough.
 	flushing := cfg
 	flushing.SmallMemTables = false
 	s, err := openBadger(flushing, max(len(logs), memTables))

@@ -71,8 +71,9 @@ func Disappears(timers []*storepb.GroupTimer, m *storepb.Message) uint64 {
 	return m.GetTime()>>16 + 1000*uint64(seconds)
 }
 
-// Lifetime returns the timer to attach to a new message, or nil. The copy is for devices that missed the
-// timer's change. An encrypted message needs no copy, because its ciphertext contains the sender's timer.
+// Lifetime returns the disappearing-message timer to attach to a new message, or nil. A device that missed a timer
+// change learns the timer from the message. An encrypted message gets nil, because its ciphertext already contains the
+// sender's timer.
 func Lifetime(level feature.Level, timers []*storepb.GroupTimer, m *storepb.Message) *storepb.GroupTimer {
 	if level < feature.Lifetimes || IsControl(m) || m.GetKind() == uint32(clientpb.Kind_ENCRYPTED) {
 		return nil

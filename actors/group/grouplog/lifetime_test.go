@@ -9,7 +9,8 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// Nodes of release 0.9 cannot read a lifetime, and later releases must read the one that this release stores.
+// Release 0.9 cannot read Message.Lifetime, so the field is set only from level feature.Lifetimes on. Later releases
+// must still decode the bytes that this release stores.
 func TestLifetimeIsStoredFromItsLevelOn(t *testing.T) {
 	timers := []*storepb.GroupTimer{{Seconds: 30, Time: 2}, {Time: 9}}
 	m := &storepb.Message{Time: 5}

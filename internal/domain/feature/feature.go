@@ -48,8 +48,8 @@ const Newest = end - 1
 // raises a cluster below Oldest before it runs any actor. See package upgrade.
 const Oldest = Level12
 
-// OldestPeer is the level that another node's binary must support, even while the cluster is below
-// that level. Release 0.8 also runs at Oldest, but needs messages that this binary does not send.
+// OldestPeer is the level that another node's binary must support, even while the cluster is below that level. It is
+// above Oldest to exclude release 0.8, which supports Oldest but depends on messages that this binary does not send.
 const OldestPeer = Level13
 
 // Features of level 13.

@@ -79,8 +79,8 @@ func lifetime(m *storepb.Message) *clientpb.Lifetime {
 	return &clientpb.Lifetime{Seconds: timer.GetSeconds(), Time: timer.GetTime()}
 }
 
-// firstDevice returns Deliver.first_device. A generation is the highest device number of the
-// earlier accounts with the same user id.
+// firstDevice returns Deliver.first_device: the lowest device number of the sender's account, or 0. The message's
+// Generation is the highest device number that earlier accounts with the sender's user id have used.
 func firstDevice(m *storepb.Message) uint32 {
 	if m.GetDevice() != 0 || m.GetGeneration() == 0 {
 		return 0

@@ -2,7 +2,7 @@ package limits
 
 import "time"
 
-// rookery ctl usage. docs/reference/usage.md lists these for operators.
+// Limits of the command "rookery ctl usage". docs/reference/usage.md lists these for operators.
 const (
 	UsageTime       = 2 * time.Second // time limit of a node's mailbox search; reading its tables' indexes gets half as long
 	UsageMailboxes  = 10              // mailboxes that the response lists

@@ -39,7 +39,8 @@ type Connections struct {
 	Total       int          `json:"total"`                // connections that match the query, regardless of its limit
 	Connections []Connection `json:"connections,omitzero"` // set if ConnectionQuery.By is empty
 	Counts      []Count      `json:"counts,omitzero"`      // set if ConnectionQuery.By is not empty
-	// Undercount is the maximum amount by which a count can be too low, because a node has omitted its smallest counts.
+	// Undercount is the maximum amount by which a count can be too low. Counts can be too low when a node omits its
+	// smallest counts from its response.
 	Undercount int       `json:"undercount,omitempty"`
 	Unanswered []Failure `json:"unanswered"`
 }

@@ -8,7 +8,8 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// DiskLevel says how near a disk is to its reserve. The values are sent to other nodes.
+// DiskLevel says how close a disk's free space is to the reserve, the space that should stay free. The numeric values
+// are part of the protocol between nodes.
 type DiskLevel uint32
 
 // While webhook events pile up, users' sends are refused at DiskLow and above. The backend's sends are refused only
@@ -19,8 +20,9 @@ const (
 	DiskCritical
 )
 
-// recoveryRoom is the free space above the reserve at which a disk becomes DiskLow. Deleting delivered
-// events needs space for log entries and checkpoints, and only a later erasure pass frees the events' space.
+// recoveryRoom is the threshold for DiskLow, in free bytes beyond the reserve. The node needs this space to clear a
+// webhook backlog: deleting delivered events writes log entries and checkpoints, and only a later erasure pass frees
+// the events' space.
 const recoveryRoom = 512 << 20
 
 // DiskLevelOf returns the level of a disk with the given number of free bytes.

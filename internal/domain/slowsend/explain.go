@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Leg is what the replicas of one shard know about a send.
+// Leg describes one shard's share of a send's path, as reported by that shard's replicas.
 type Leg struct {
 	Shard  uint32
 	Leader uint16 // the current leader as far as the gateway knows, or 0
@@ -21,7 +21,7 @@ type Explanation struct {
 	Times map[Part]time.Duration // the parts add up to the send's latency
 	Cause Part                   // the longest part
 
-	// Shard, Leader and Peers locate the longest delay within Cause.
+	// Shard, Leader and Peers say where the longest single delay of the part Cause occurred.
 	Shard  uint32
 	Leader uint16
 	Peers  Peers // the nodes that were waited for; none for a delay on the gateway
@@ -77,7 +77,7 @@ func (l Leg) split(s Send, from, to time.Time, spent time.Duration, batches int)
 		all = append(all, d)
 	}
 
-	// After a failover, the current leader is new and did not cause the delay.
+	// Blame the current leader for the remaining time, unless a failover may have elected it after the delay.
 	rest := delay{Wait{Part: Queue, Shard: l.Shard, Node: l.Leader}, spent}
 	if mayBeNew := s.Retried || len(l.Unanswered) > 0; !mayBeNew || slices.Contains(l.Unanswered, l.Leader) {
 		rest.Peers = Peers{l.Leader}

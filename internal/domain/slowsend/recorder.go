@@ -75,7 +75,7 @@ func (r *Recorder) IsSlow(took time.Duration) bool {
 	return r != nil && took > time.Duration(r.threshold.Load())
 }
 
-// Note counts a slow send, and keeps it if it is the slowest since Take.
+// Note counts a slow send, and keeps the send if it is the slowest since the last call of Take.
 func (r *Recorder) Note(s Send) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -87,7 +87,7 @@ func (r *Recorder) Note(s Send) {
 	}
 }
 
-// Noted returns a channel that gets a value at the first slow send since Take.
+// Noted returns a channel that receives a value when the first slow send after each call of Take is noted.
 func (r *Recorder) Noted() <-chan struct{} { return r.noted }
 
 // Take returns the slowest send and the number of slow sends, and forgets them.

@@ -54,7 +54,7 @@ func TestExplain(t *testing.T) {
 	}
 }
 
-// However many sends are slow, the recorder keeps only one signal and the slowest send.
+// Even if many sends are slow, the recorder keeps only the slowest, and signals on the Noted channel only once.
 func TestRecorderKeepsTheSlowest(t *testing.T) {
 	r := NewRecorder()
 	for _, ms := range []int{600, 900, 700} {
