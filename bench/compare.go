@@ -27,7 +27,8 @@ func parseFiles(p Program, fs *flag.FlagSet, usage string, args []string) (paths
 	return paths, nil
 }
 
-// compare shows two results side by side. If there is a requirement, both results must also be valid and have the same load.
+// compare shows two results side by side. With --require, it fails unless both results are valid and were measured
+// under the same load.
 func compare(p Program, args []string) error {
 	var required []report.Requirement
 	fs := flag.NewFlagSet("rookery bench compare", flag.ContinueOnError)

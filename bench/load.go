@@ -15,7 +15,7 @@ import (
 // The size limits of a payload, whose first 16 bytes identify its message.
 const payloadLeast, payloadMost = 16, 64 << 10
 
-// payloads is --payload: a range of sizes in bytes.
+// payloads is the value of the --payload flag: a range of sizes in bytes.
 type payloads struct{ least, most int }
 
 func (p *payloads) String() string {
@@ -50,7 +50,7 @@ func (p *payloads) check() error {
 // unless they specify a directory.
 var sharedLoadFlags = []string{"payload", "ack-delay", "ack-each", "at-once"}
 
-// describeLoad returns report.Result.Load.
+// describeLoad returns the value of each flag that affects the load, for report.Result.Load.
 func (o *options) describeLoad(fs *flag.FlagSet) map[string]string {
 	load := map[string]string{}
 	for _, name := range slices.Concat(o.scenarioFlags, sharedLoadFlags) {
@@ -61,8 +61,8 @@ func (o *options) describeLoad(fs *flag.FlagSet) map[string]string {
 	return load
 }
 
-// recordedFlags returns the flags of a recorded command line, by name. It uses no flag set, because a flag or scenario may no longer
-// exist.
+// recordedFlags returns the flags of a recorded command line, by name. It does not parse with a flag.FlagSet, because
+// the command may name a flag or scenario that this release lacks.
 func recordedFlags(command []string) map[string]string {
 	flags := map[string]string{}
 	for i := 0; i < len(command); i++ {

@@ -27,7 +27,8 @@ func TestWrongLoadsAreRefused(t *testing.T) {
 	}
 }
 
-// The image has no shell that could add 1 to a pod's index.
+// Pod indexes start at 0, but parts start at 1. With --part auto/N, the bench adds the 1 itself, because the container
+// image has no shell to do so.
 func TestPartOfAnIndexedJob(t *testing.T) {
 	t.Setenv(jobIndexVariable, "0")
 	o, err := parsePeak("--part", "auto/4", "--start-at", "2020-01-01T00:00:00Z")
@@ -36,7 +37,7 @@ func TestPartOfAnIndexedJob(t *testing.T) {
 	}
 }
 
-// The recorded command can be run again, and still has no password.
+// The command line recorded in a result keeps its addresses, so that it can be run again. Passwords are still redacted.
 func TestRecordedCommandKeepsAddresses(t *testing.T) {
 	const list = "https://first.example.org:9090,https://second.example.org:9090"
 	if command := []string{"--admin", list, "--addr=" + list}; !slices.Equal(hideSecrets(command...), command) {
@@ -77,7 +78,8 @@ func TestCompareOfEarlierResults(t *testing.T) {
 	}
 }
 
-// A merge or run that failed before its first phase has no load or setup to compare. It still fails every requirement.
+// A merge or run that failed before its first phase has no load or setup to compare. A comparison with such a result
+// must still fail every requirement.
 func TestCompareWithAFailure(t *testing.T) {
 	failed, whole := filepath.Join(t.TempDir(), "failed.json"), filepath.Join(t.TempDir(), "whole.json")
 	text := `{"scenario":"peak","valid":true,"rate":5,"tls":true,"sessions":120,"load":{"--users":"120"},"machine":{"cores":2}}`

@@ -236,8 +236,9 @@ var trailingURL = regexp.MustCompile(`(?s)\w+://.*`)
 // addressFlag matches the start of an --addr or --admin argument.
 var addressFlag = regexp.MustCompile(`^--?(addr|admin)(=|$)`)
 
-// hideSecrets returns the arguments with secrets redacted, for a report. A list of addresses can contain a secret only in a
-// password or a query. Any other list is left unchanged, so that the command can be run again.
+// hideSecrets returns the arguments with secrets redacted, for a report. An --addr or --admin value can contain a
+// secret only in a URL's password, query or fragment. A value without these is left unchanged, so that the command can
+// be run again.
 func hideSecrets(args ...string) (shown []string) {
 	for i, arg := range args {
 		isAddresses := addressFlag.MatchString(arg) || i > 0 && addressFlag.MatchString(args[i-1]) && !strings.Contains(args[i-1], "=")

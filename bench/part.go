@@ -22,7 +22,8 @@ const (
 	// jobIndexVariable numbers the pods of a Kubernetes indexed Job, from 0.
 	jobIndexVariable = "JOB_COMPLETION_INDEX"
 	startWithin      = 24 * time.Hour
-	// clockSkewMax allows for the one-second resolution of a node's Date header.
+	// clockSkewMax is the largest accepted difference between this machine's clock and a node's. It exceeds a second
+	// because the node's time comes from a Date header, which has only whole seconds.
 	clockSkewMax = 1500 * time.Millisecond
 )
 
@@ -80,7 +81,7 @@ func (o *options) setSources(list string) error {
 	return nil
 }
 
-// divide reduces a valid scenario to this generator's part, if there are parts.
+// divide reduces a validated scenario to this generator's share of the load, if --part is set.
 func (o *options) divide(s scenario.Scenario) error {
 	switch {
 	case o.part == nil && o.startAt.IsZero():

@@ -60,8 +60,9 @@ func lifetimeOf(t client.Timer) talk.Lifetime {
 	return talk.Lifetime{Seconds: t.Seconds, SetAt: uint64(t.Time)}
 }
 
-// lateTimers finds the timer that a conversation had when the user joined, or when the device first saw the conversation. It
-// adopts no timer after that, so the server cannot make older messages disappear. The receiving goroutine owns it.
+// lateTimers asks the server which timer a conversation had when the user joined, or when the device first saw the
+// conversation. It accepts no other timer from the server's response, so the server cannot make already received
+// messages disappear. Only the receiving goroutine uses lateTimers.
 type lateTimers struct {
 	d       *controller
 	owed    map[string]uint64 // same format as Model.TimersOwed

@@ -63,7 +63,8 @@ func TestTimerHoldsForALaterMember(t *testing.T) {
 	}
 }
 
-// Without keys, no other device passes a direct chat's timer on.
+// A device that logs in after a direct chat's timer was set must still apply the timer. Encryption is off here, so the
+// new device can learn the timer only from the server.
 func TestTimerReachesALaterDevice(t *testing.T) {
 	url, _ := startNode(t)
 	ctx, first, later := t.Context(), newPerson(t, url, "alice"), newPerson(t, url, "alice")
@@ -94,7 +95,8 @@ func TestTimerReachesALaterDevice(t *testing.T) {
 	}
 }
 
-// A user does not receive a timer that the blocked peer sets. The next message brings the timer, whoever encrypted that message.
+// A user misses a timer change that a peer makes while blocked. After the block ends, the peer's next message carries
+// the timer setting, both with and without end-to-end encryption.
 func TestTimerThatWasSetDuringABlock(t *testing.T) {
 	url, _ := startNode(t)
 	for _, name := range []string{"plain", "sealed"} {

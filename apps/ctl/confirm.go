@@ -17,8 +17,8 @@ import (
 // inputTimeout is how long a command waits for an answer or a password.
 const inputTimeout = 5 * time.Minute
 
-// confirm asks for confirmation before a command erases data. Without a terminal, the command needs --yes. The argument cost
-// completes the sentence "This ...".
+// confirm asks for confirmation before a command erases data. Without a terminal, the command needs --yes. The cost
+// parameter describes the loss, and is printed as "This <cost>."
 func (c *call) confirm(ctx context.Context, cost, question string) error {
 	if c.yes {
 		return nil

@@ -16,7 +16,7 @@ import (
 	"github.com/rookery-im/rookery/internal/plaintext"
 )
 
-// userCloses is how many recently closed connections `user show` prints.
+// userCloses is the number of recently closed connections that `user show` prints.
 const userCloses = 10
 
 // addConnectionFlags adds the flags that only `connections` has. Each flag becomes the query parameter of the same name.

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// An earlier archive may be the only evidence of a hang.
+// The debug command must not overwrite an existing archive, which may be the only evidence of a hang.
 func TestDebugOverwritesNoFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "debug.zip")
 	if err := os.WriteFile(path, []byte("earlier"), 0o600); err != nil {

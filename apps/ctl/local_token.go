@@ -36,7 +36,8 @@ func (t withLocalToken) RoundTrip(r *http.Request) (*http.Response, error) {
 	return t.send(r, newer)
 }
 
-// read looks in the directory that `rookery serve` would use without flags, and then in the installed package's data directory.
+// read returns the local admin token. It looks in the data directory that `rookery serve` would use without flags, and
+// then in the installed package's data directory.
 func (t withLocalToken) read() string {
 	data, err := plaintext.Path(cmp.Or(plaintext.Unquote(os.Getenv("ROOKERY_DATA")), settings.DefaultData))
 	if err != nil {

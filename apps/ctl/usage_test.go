@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// The listing shows each kind's share, says what is missing, and keeps a peer's text from controlling the terminal.
+// The listing shows the percentage of disk and memory that each kind of data uses, and names the nodes that did not
+// respond. It must not pass escape sequences from a node's error text to the terminal.
 func TestUsageListing(t *testing.T) {
 	f := &fake{Server: httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprint(w, `{"nodes":[{"node":1,"residentBytes":9000000,

@@ -3,14 +3,14 @@
 // period, and assumes that every user is connected. The measured estimate computes the number of servers
 // that each resource requires, and takes the largest number.
 //
-// The mixed phase of `rookery bench peak` gives the CPU and the disk writes of a delivery, together
-// with its share of the reconnects and pushes. The bench also splits that CPU, but the parts are less
-// exact than their sum. `bench browsers` gives the CPU of a heartbeat and the memory of a session.
-// `bench idle` gives the memory of a socket, and `bench waiting` the memory of a queued message.
-// The costs of a one-node run are scaled to three replicas.
+// The mixed phase of `rookery bench peak` gives the CPU time and the disk writes per delivery, including a proportional
+// share of the reconnects and pushes. The bench also breaks that CPU time down, but the breakdown is less exact than
+// the total. `bench browsers` gives the CPU time of a heartbeat and the memory of a session. `bench idle` gives the
+// memory of a socket, and `bench waiting` gives the memory of a queued message. The costs of a one-node run are scaled
+// to three replicas.
 //
-// The estimate is high for a busy cluster, in which more deliveries share a sync than in the
-// benchmark, and for the history of groups, which store each message once.
+// The estimate is too high in two cases. In a busy cluster, more deliveries share a disk sync than in the benchmark.
+// And a group's history stores each message only once, not once per member.
 package plan
 
 import (
@@ -26,9 +26,10 @@ const (
 	headroom  = 0.7
 	replicas  = 3
 	histories = 2 // that a direct message is in
-	// garbage is the ratio of total to live heap: a node runs the garbage collector at the latest when its heap has doubled.
+	// garbage is the ratio of total heap to live heap. A node's heap at most doubles between garbage collections.
 	garbage = 2
-	// visitsPerDelivery is the ratio of `rookery bench peak`. In a visit, a phone connects, fetches and leaves.
+	// visitsPerDelivery has the same value as in `rookery bench peak`. In a visit, a phone connects, fetches its
+	// messages and disconnects.
 	visitsPerDelivery = 1.0 / 3
 	heartbeat         = 30 * time.Second // a node's default
 )

@@ -152,8 +152,8 @@ func TestCostsOfABenchmark(t *testing.T) {
 	}
 }
 
-// A heartbeat costs what the browsers scenario measured, plus the kernel's share. The peak scenario has so few heartbeats that it
-// would overstate the cost.
+// The cost of a heartbeat is the CPU time that `bench browsers` measured, plus the kernel's CPU time. `bench peak`
+// sends so few heartbeats that it would overstate the cost.
 func TestSilentConnectionsCostHeartbeats(t *testing.T) {
 	peak := resultFile(t, "peak", `{"scenario":"peak","mixed":{"deliveryMicros":300},"costs":{"heartbeatMicros":74}}`)
 	browsers := resultFile(t, "browsers", `{"scenario":"browsers","browsers":{"mostBytesPerSession":1000,"heartbeatMicros":9.5}}`)

@@ -154,7 +154,8 @@ func (f *Field) raw(ctx context.Context, i int, s *Score, use func(c net.Conn) e
 		return err
 	}
 	stop := context.AfterFunc(ctx, func() {
-		// Reset the connection. Otherwise the node would still be reading during the next attack.
+		// Reset the connection to discard buffered data. Otherwise the node would still be reading that data during the
+		// next attack.
 		_ = errors.Join(socket(c).SetLinger(0), socket(c).Close())
 	})
 	defer stop()

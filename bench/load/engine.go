@@ -457,7 +457,8 @@ func (e *Engine) payload(f int, number uint64) []byte {
 	return e.filler[:e.payloadSize(f, number)]
 }
 
-// payloadSize depends only on the message, so that a resend has the same size and a receiver can check it.
+// payloadSize derives a message's size from only its flow and number, so that a resend has the same size and a receiver
+// can check the size.
 func (e *Engine) payloadSize(f int, number uint64) int {
 	var sizes rand.PCG
 	sizes.Seed(number, uint64(f))

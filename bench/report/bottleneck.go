@@ -13,8 +13,8 @@ type NodeUsage struct {
 	CoreLimit float64 `json:"coreLimit"` // 0 if the node does not report it
 	// CoreWait is the mean number of the node's threads that were waiting for a core.
 	CoreWait float64 `json:"coreWait"`
-	// LoopBusy is the share of time in which the busiest event loop was busy. It includes LoopSyncing, the share in which a loop
-	// synced the log itself.
+	// LoopBusy is the share of time in which the busiest event loop was busy. It includes LoopSyncing, the share of
+	// time that an event loop spent syncing the log to disk.
 	LoopBusy    float64 `json:"loopBusy"`
 	LoopSyncing float64 `json:"loopSyncing"`
 	// LogSyncing is the share of time in which the log was being synced. SyncMs is the mean duration of a sync.
@@ -54,18 +54,19 @@ type Bottleneck struct {
 }
 
 const (
-	// nearLimit is the share of its limit at which a resource counts as a bottleneck.
+	// nearLimit is the utilization, from 0 to 1, at which a resource counts as a bottleneck.
 	nearLimit = 0.8
-	// starvedLoop is a threshold for the wait for a core. Above it, a busy loop counts as starved of CPU rather than overloaded.
+	// starvedLoop is a threshold for a node's CoreWait per core in use. Above the threshold, a busy event loop counts
+	// as starved of CPU rather than overloaded.
 	starvedLoop = 1.0 / 3
-	// rivalCores is a threshold for the CPU usage of other processes. Above it, a wait for a core is attributed to those
-	// processes rather than to a quota.
+	// rivalCores is a threshold for the number of cores that other processes use. Above the threshold, the report
+	// blames those processes, rather than a CPU quota, for the time that a node waits for CPU.
 	rivalCores = 1.0 / 3
 	// roundTrips is the maximum number of round trips between nodes per delivery: one to the leader, and one to a follower.
 	roundTrips = 2
 )
 
-// candidate is one resource of one node or generator.
+// candidate is a possible bottleneck: one resource of one node or generator.
 type candidate struct {
 	node, resource  string
 	share           float64
@@ -93,8 +94,9 @@ func compareCandidates(a, b candidate) int {
 
 func percent(share float64) string { return fmt.Sprintf("%.0f%%", 100*share) }
 
-// cpu returns the node's CPU as a candidate. The limit is the node's cores or quota, or other processes that use the same cores. otherCores
-// is the CPU usage of those processes, or 0 if it is unknown.
+// cpu returns the node's CPU as a possible bottleneck. A node can lack CPU because it has reached its core count or
+// quota, or because other processes use the same cores. otherCores is the CPU usage of those processes, or 0 if
+// unknown.
 func (u NodeUsage) cpu(otherCores float64, nodes []NodeUsage) candidate {
 	c := candidate{node: u.Node, resource: ResourceCPU, subject: "the CPU of " + u.Node}
 	if u.CoreLimit > 0 {
@@ -118,7 +120,8 @@ func (u NodeUsage) describeWait(otherCores float64) string {
 	return fmt.Sprintf("%s (other processes used %.2f cores; it used %.2f and waited for %.2f more)", waited, otherCores, u.Cores, u.CoreWait)
 }
 
-// describeSharedWait counts the nodes that have waited at least half as much as u, so that a reader does not blame u alone.
+// describeSharedWait says how many nodes waited for CPU at least half as long as u, so that the report does not blame u
+// alone.
 func (u NodeUsage) describeSharedWait(nodes []NodeUsage) string {
 	n := 0
 	for _, other := range nodes {
@@ -132,7 +135,8 @@ func (u NodeUsage) describeSharedWait(nodes []NodeUsage) string {
 	return fmt.Sprintf("; %d of %d nodes had a similar wait", n, len(nodes))
 }
 
-// candidates attributes a loop's busy time to its main cause: the CPU, the disk, or the loop's own work.
+// candidates returns the node's possible bottlenecks. If the event loop was busy mainly because of a lack of CPU or
+// because of disk syncs, the loop itself is not a candidate.
 func (u NodeUsage) candidates(otherCores float64, nodes []NodeUsage) []candidate {
 	cpu := u.cpu(otherCores, nodes)
 	loop := candidate{u.Node, ResourceLoop, u.LoopBusy, "the event loop of " + u.Node, "its busiest loop was busy for that percentage of the time"}
@@ -148,9 +152,9 @@ func (u NodeUsage) candidates(otherCores float64, nodes []NodeUsage) []candidate
 	return []candidate{cpu, loop, disk}
 }
 
-// slowestLink returns the slowest link of the node that is farthest from the other nodes. Both ends of a slow link see the delay, so
-// only the sum of a node's round-trip times identifies the remote node. A link's limit is the target latency, or the default target
-// if the run has none.
+// slowestLink finds the node with the highest sum of round-trip times to the other nodes, and returns that node's
+// slowest link. It uses the sum because a single link looks equally slow from both ends. A link's utilization is
+// relative to targetMs, which is the run's target latency or else the default target.
 func slowestLink(nodes []NodeUsage, targetMs float64) (c candidate) {
 	farthest := 0.0
 	for _, u := range nodes {
@@ -179,8 +183,8 @@ func (u GeneratorUsage) candidates(targetMs, otherCores float64) []candidate {
 	return []candidate{own, link}
 }
 
-// otherCoresOfGenerator returns OtherCores for the first generator, because it is measured on that generator's machine. It
-// returns 0 for any other generator.
+// otherCoresOfGenerator returns the CPU usage of other processes on the machine of generator i. OtherCores is measured
+// only on the first generator's machine, so the result is 0 for any other generator.
 func (p *Phase) otherCoresOfGenerator(i int) float64 {
 	if i > 0 {
 		return 0
@@ -211,9 +215,9 @@ func (p *Phase) bottleneck(targetMs float64) Bottleneck {
 	return b
 }
 
-// FindBottleneck reports the bottleneck at the lowest rate that missed the target latency while a resource was near its limit. A
-// higher rate may exhaust other resources too. If there is no such rate, it reports the resource with the highest share in any
-// phase.
+// FindBottleneck sets r.Bottleneck. It considers the phases that missed the target latency while a resource was near
+// its limit. Of those, it uses the phase with the lowest rate, because higher rates may exhaust further resources. If
+// there is no such phase, it reports the resource with the highest utilization in any phase.
 func (r *Result) FindBottleneck() {
 	var chosen *Bottleneck
 	missedAt := 0.0 // deliveries per second

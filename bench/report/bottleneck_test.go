@@ -20,7 +20,8 @@ func (p *Phase) delay(a, b int, ms float64) {
 	p.Nodes[a].RoundTripsMs[p.Nodes[b].Node], p.Nodes[b].RoundTripsMs[p.Nodes[a].Node] = ms, ms
 }
 
-// A starved resource makes other resources look busy too. The sentence must identify the real cause, and the affected node.
+// An exhausted resource makes other resources look busy too. Bottleneck.Sentence must identify the real cause, and the
+// affected node.
 func TestBottleneckIsTheCause(t *testing.T) {
 	for name, c := range map[string]struct {
 		starve func(*Phase)
@@ -55,7 +56,8 @@ func TestBottleneckIsTheCause(t *testing.T) {
 	}
 }
 
-// Far above its maximum throughput, a run exhausts the generator too. Below the maximum, batched syncs keep the disk busy.
+// The bottleneck must come from the lowest rate that misses the target. At much higher rates, the generator is
+// overloaded too. At lower rates, the disk only looks saturated, because batched syncs keep it busy.
 func TestBottleneckIsOfTheFirstRateThatFails(t *testing.T) {
 	var r Result
 	for _, step := range []struct{ rate, p99, disk, loop, generator float64 }{{100, 5, 1, 0.3, 0.1}, {400, 900, 1, 0.9, 1}, {200, 150, 1, 0.9, 0.5}} {
@@ -82,8 +84,8 @@ func TestBottleneckIsOfTheFirstRateThatFails(t *testing.T) {
 	}
 }
 
-// A node that uses little of its cores can still lack CPU. The sentence must say why, and the table must show that node's
-// metrics.
+// A node with low CPU usage can still be starved of CPU. Bottleneck.Sentence must say why, and the report's table must
+// show that node's metrics.
 func TestBottleneckExplainsAWaitForACore(t *testing.T) {
 	r := Result{Phases: []Phase{calmPhase()}}
 	p := &r.Phases[0]
@@ -104,7 +106,8 @@ func TestBottleneckExplainsAWaitForACore(t *testing.T) {
 	check("load generator itself, at 90% of its limit: it waited for CPU", "[load generator 0.1 2 0.9 10%")
 }
 
-// Without a search or --target-p99, a run tests no target. It must neither fail a target nor mention one.
+// Without a search or --target-p99, a run has no latency target. Its report must neither mention a target nor fail
+// because of one.
 func TestAnUntestedTargetIsNotClaimed(t *testing.T) {
 	for _, slow := range []func(*Phase){func(p *Phase) { p.delay(0, 1, 400) }, func(p *Phase) { p.Generators[0].RoundTripMs = 800 }} {
 		r, p := New("phones"), calmPhase()

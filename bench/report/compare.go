@@ -89,7 +89,8 @@ func cell(r *Result, f Figure) string {
 	return quantity(f.Value, f.Unit)
 }
 
-// unitOf omits the unit of a size, because each cell shows its own unit.
+// unitOf returns the text of the table's unit column. It omits the "B" of a size, because each size has its own unit,
+// such as kB or MB.
 func unitOf(f Figure) string { return strings.TrimPrefix(f.Unit, "B") }
 
 // verdict reports a difference only if the spreads do not overlap. Single runs have no spread.

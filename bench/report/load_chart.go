@@ -14,8 +14,8 @@ import (
 
 const loadChartHeight = 7 * vg.Centimeter
 
-// byLoad returns the phases of a ramp or search for the last chat type, lowest rate first. If two phases have the same rate, it
-// keeps the later phase, which is the confirmation.
+// byLoad returns the phases of the last measured chat type, lowest rate first. If two phases have the same rate, it
+// keeps the later one, because a search repeats a rate to confirm it.
 func (r *Result) byLoad() (all []Phase) {
 	for _, p := range slices.Backward(r.Phases) {
 		isOtherLoad := len(all) > 0 && p.Chats != all[0].Chats

@@ -172,7 +172,8 @@ func (p *Phase) finishMerge() {
 	}
 }
 
-// add merges the same second of another part into m. A second has no histogram, so it takes the latencies of the slowest part.
+// add finds the same second in another part's timeline, and merges it into m. A Moment has no histogram to merge, so m
+// takes the higher of the two parts' latencies.
 func (m *Moment) add(timeline []Moment) {
 	i, _ := slices.BinarySearchFunc(timeline, m.At-0.5, func(o Moment, at float64) int { return cmp.Compare(o.At, at) })
 	if i == len(timeline) || math.Abs(timeline[i].At-m.At) > 1 {

@@ -49,7 +49,8 @@ func (f File) foreignTo(other File) []string {
 	return Differences(theirs, ours)
 }
 
-// mostTypical returns a part of the run to which most parts belong.
+// mostTypical returns one part of the run that has the most parts in the list. The list may mix several runs by
+// mistake.
 func mostTypical(parts []File) File {
 	peers := map[*Result]int{}
 	for _, a := range parts {

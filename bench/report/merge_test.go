@@ -47,8 +47,8 @@ func threeParts(t *testing.T) (files []File) {
 	return files
 }
 
-// The run's percentiles are neither the mean nor the maximum of the parts' percentiles. The servers' CPU covers the messages of
-// all parts.
+// The merged percentiles must come from all deliveries, not from the mean or maximum of the parts' percentiles. The
+// servers' CPU time must be divided by the messages of all parts.
 func TestMergeIsExact(t *testing.T) {
 	files := threeParts(t)
 	files[1].Account(ledger.Tally{Sent: 100, Accepted: 100, Delivered: 99, Missing: 1})

@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// Title returns the scenario's name. It adds the measured population if the scenario has several, and the part if the result is a
-// part of a run.
+// Title returns the scenario's name. It appends the kind of users, such as "resident users", if the result has one. For
+// a part of a distributed run, it also appends the part's number.
 func (r *Result) Title() string {
 	title := r.Scenario
 	if r.Population != "" {

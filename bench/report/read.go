@@ -26,7 +26,7 @@ func Parse(data []byte) (*Result, error) {
 	return r, nil
 }
 
-// keepRetired preserves the numbers in a field that only the scenarios of earlier releases wrote.
+// keepRetired adds all numbers in a JSON field to r.retired. It is for fields that only earlier releases write.
 func (r *Result) keepRetired(path string, value any) {
 	switch value := value.(type) {
 	case float64:

@@ -97,7 +97,7 @@ func (r *Result) headline() []Figure {
 	return all[:min(len(all), screenFigures)]
 }
 
-// readable returns a value's number and unit as people read them: 1.5 and GB, for 1.5e9 and B.
+// readable returns a value and its unit in human-readable form. For example, (1.5e9, "B") becomes ("1.5", "GB").
 func readable(v float64, unit string) (number, readableUnit string) {
 	if per, isSize := strings.CutPrefix(unit, "B"); isSize {
 		units := []string{"bytes", "kB", "MB", "GB", "TB"}

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// mix is --mix: each chat type's weight among the deliveries, keyed by group size.
+// mix is the value of the --mix flag: each chat type's relative share of the deliveries, keyed by group size.
 type mix map[int]float64
 
 const (

@@ -9,10 +9,10 @@ import (
 	"github.com/rookery-im/rookery/bench/report"
 )
 
-// Divisible is a scenario that can be split among several generators. There is no coordinator. Each generator follows a timetable
-// that begins at the common start time, or watches the servers' metrics.
+// Divisible is a scenario that can be split among several generators. There is no coordinator. To stay synchronized,
+// each generator either follows a schedule that begins at --start-at, or watches the servers' metrics.
 type Divisible interface {
-	// Divide reduces valid parameters to the part's share.
+	// Divide reduces the scenario's sizes and rates to the given part's share. They must already be validated.
 	Divide(report.Part)
 }
 
@@ -21,7 +21,7 @@ const (
 	lateMax = time.Second
 	// partGap is the pause after a phase, which lets all parts finish that phase.
 	partGap = 3 * time.Second
-	// readByFirstPart explains why the other parts have no server metrics.
+	// readByFirstPart is the reason that parts 2 and up report for having no server metrics.
 	readByFirstPart = "only part 1 reads them"
 	// othersWithin limits the wait for the sessions of the other parts.
 	othersWithin = time.Hour
@@ -75,7 +75,8 @@ func (e *Env) awaitTurn(ctx context.Context, name string, lasts time.Duration) e
 // turnIsOver reports whether a part must stop waiting for messages, to begin the next phase on time.
 func (e *Env) turnIsOver() bool { return e.Part != nil && time.Until(e.nextTurn) < lateMax/2 }
 
-// checkSeesAllParts refuses a part that could not count the other parts' sessions.
+// checkSeesAllParts returns an error if this part cannot read the metrics of every node. A part needs those metrics to
+// count the other parts' sessions.
 func (e *Env) checkSeesAllParts() error {
 	if e.Part != nil && e.Node.Uncovered != "" {
 		return fmt.Errorf("each part needs the session count of every node to wait for the other parts, but %s", e.Node.Uncovered)
@@ -83,7 +84,8 @@ func (e *Env) checkSeesAllParts() error {
 	return nil
 }
 
-// awaitAllParts waits until the sessions of all parts are connected. It then pauses, so that every part can observe this too.
+// awaitAllParts waits until the sessions of all parts are connected. It then pauses, so that the other parts have time
+// to see the full session count too.
 func (e *Env) awaitAllParts(ctx context.Context, sessions int) error {
 	if e.Part == nil {
 		return nil
@@ -110,7 +112,7 @@ func (e *Env) awaitAllParts(ctx context.Context, sessions int) error {
 	}
 }
 
-// sessions is the size of idle and storm, whose users come in pairs.
+// sessions is the number of sessions in the idle and storm scenarios, whose users come in pairs.
 type sessions struct {
 	Sessions int
 	all      int // the total over all parts, set by Divide

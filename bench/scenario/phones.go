@@ -312,7 +312,8 @@ func (p *Phones) run(ctx context.Context, env *Env, name string) (_ *report.Resu
 func (p *Phones) measureTraffic(ctx context.Context, w *phoneWorld, r *report.Result) (last report.Phase, err error) {
 	kinds := strings.Split(p.Chats, ",")
 	for i, chats := range kinds {
-		// The offline users take an unknown time to fetch their messages, and the parts' timetable cannot allow for that.
+		// In a distributed run, the offline users fetch their messages only after the last phase. Fetching takes an
+		// unknown time, so it does not fit into the fixed schedule that the parts share.
 		if last, err = p.ramp(ctx, w, r, chats, p.parts > 0 && i < len(kinds)-1); err != nil {
 			return last, err
 		}

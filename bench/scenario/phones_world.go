@@ -108,7 +108,8 @@ func (w *phoneWorld) populate(p *Phones) (people.Population, error) {
 	if err := w.env.checkOneWorker(all.All+visitors, "lower --users, or distribute the run with --part"); err != nil {
 		return all, err
 	}
-	// The offline users disconnect before a phase, and each reconnect also ends with a closed connection.
+	// Count the connections that close within a minute: one for each offline user, who disconnects before a phase, and
+	// one for each visit.
 	closed := all.All - all.Connected + int(visits*min(time.Minute, times(p.steps(), p.Warm+p.During)).Seconds())
 	return all, w.env.checkRoom(all.All+visitors, closed)
 }
@@ -133,8 +134,8 @@ func (w *phoneWorld) connectAll(ctx context.Context, run ledger.Run, s *load.Set
 	return err
 }
 
-// addChats adds direct chats and every chat type of --mix, regardless of which type is measured, so that users always have the
-// same rows.
+// addChats adds direct chats and every chat type of --mix, regardless of which type is measured, so that the server
+// always stores the same rows for each user.
 func (w *phoneWorld) addChats(s *load.Setup, all people.Population, sizes []int, visits bool) {
 	for _, size := range sizes {
 		k := chatKind{size: size}

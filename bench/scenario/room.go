@@ -10,15 +10,16 @@ import (
 	"github.com/rookery-im/rookery/bench/machine"
 )
 
-// checkRoom refuses a run that exceeds the available capacity. held is this generator's number of concurrent connections. closed
-// is the number that it closes within a minute, during which the kernel keeps their ports.
+// checkRoom returns an error if the run needs more workers, node connections or local ports than are available. The
+// held parameter counts this generator's concurrent connections. The closed parameter counts the connections that the
+// generator closes per minute, because the kernel reserves a closed connection's port for that long.
 func (e *Env) checkRoom(held, closed int) error {
 	_, err := e.workers(held)
 	return errors.Join(err, e.checkNodes(held*e.parts()), e.checkPorts(machine.ReadPorts(os.DirFS("/")), held, closed))
 }
 
-// checkOneWorker refuses a run whose users must all be in one worker, but do not fit. smaller tells the user how to reduce the
-// run.
+// checkOneWorker is for scenarios that run all users in one worker process. It returns an error if the users do not
+// fit. The smaller parameter is the error's advice on how to reduce the run.
 func (e *Env) checkOneWorker(users int, smaller string) error {
 	var errs []error
 	if e.Workers > 1 {

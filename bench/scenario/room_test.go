@@ -37,7 +37,8 @@ func TestPortsMustSuffice(t *testing.T) {
 	}
 }
 
-// A refusal gives its cause, and the lowest open-file limit at which the run fits.
+// If the users do not fit in one worker, the error gives the cause, and the lowest open-file limit at which they would
+// fit.
 func TestOneWorkerNamesTheLimit(t *testing.T) {
 	populate := func(users int, e Env) error {
 		e.Node = &target.Node{Endpoints: []endpoint.Endpoint{endpoint.Own("127.0.0.1:80", false)}}

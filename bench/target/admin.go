@@ -147,7 +147,8 @@ func (a *Admin) About(ctx context.Context) (about About, err error) {
 	return about, err
 }
 
-// ClockSkew returns the minimum skew between the node's clock and this machine's, to within half a second.
+// ClockSkew returns a lower bound for the difference between the node's clock and this machine's. The result is
+// accurate to half a second.
 func (a *Admin) ClockSkew(ctx context.Context) (time.Duration, error) {
 	var header http.Header
 	asked := time.Now()

@@ -195,7 +195,7 @@ func Sum(all []Reading) Metrics {
 	return sum
 }
 
-// Metrics returns the Sum of all nodes.
+// Metrics returns the metrics of all nodes, combined by Sum.
 func (n *Node) Metrics(ctx context.Context) (Metrics, error) {
 	all, err := n.ReadEach(ctx)
 	if err != nil {

@@ -26,7 +26,7 @@ type Node struct {
 	About About
 	// Endpoints are where clients connect. The first worked when the run began.
 	Endpoints []endpoint.Endpoint
-	// Cluster is the id of a cluster that was running already.
+	// Cluster is the cluster's id. It is set only for a cluster that the bench did not start.
 	Cluster string
 	// Uncovered, if set, says why Metrics and Process do not cover all nodes of the cluster.
 	Uncovered string

@@ -28,7 +28,8 @@ func readBenchResult(t *testing.T, path string) *report.Result {
 	return r
 }
 
-// Two generators with custom traffic produce one result, which plan accepts. Both merge and plan refuse an incomplete set of parts.
+// The results of two generators with custom traffic merge into one result, which `rookery plan` accepts. Both `bench
+// merge` and `rookery plan` refuse an incomplete set of parts.
 func TestBenchInParts(t *testing.T) {
 	t.Parallel()
 	if testing.Short() || !poll.Supported {

@@ -182,7 +182,8 @@ func TestBenchPhones(t *testing.T) {
 	}
 }
 
-// Resident users have the node's own timers, and their devices can use TLS.
+// With --resident, the node keeps its default hibernation and checkpoint intervals. The flag also works together with
+// --tls.
 func TestBenchResidentPhonesWithTLS(t *testing.T) {
 	t.Parallel()
 	r, _ := benchRun(t, "phones", "--resident", "--tls", "--users", "40", "--chats", "direct", "--rate", "200", "--warm", "0s", "--during", "300ms", "--search=false")

@@ -8,7 +8,8 @@ import (
 	"github.com/rookery-im/rookery/internal/testing/waittest"
 )
 
-// The garbage allowance follows the scanned heap, between a minimum and a ceiling that depends on the cores.
+// The garbage allowed between collections is proportional to the scanned heap. It has a fixed minimum, and a ceiling
+// that depends on the number of cores.
 func TestGarbageAllowance(t *testing.T) {
 	for _, c := range []struct {
 		name                string
@@ -30,7 +31,8 @@ func TestGarbageAllowance(t *testing.T) {
 	}
 }
 
-// GOGC must keep following the heap, because a percentage that suited a large heap is too low for a small one.
+// GOGC must be adjusted after every collection, because a percentage that suited a large heap is too low for a small
+// one.
 func TestCollectorIsAdjustedAfterEachCollection(t *testing.T) {
 	percentAfterCollection := func() uint64 {
 		runtime.GC()

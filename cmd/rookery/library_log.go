@@ -9,8 +9,9 @@ import (
 // unsolicited is the start of the log line in which net/http quotes data that a server sent after its response.
 const unsolicited = "Unsolicited response received on idle HTTP channel"
 
-// libraryLog is the output of package log, which libraries write to. It removes the quote from the line
-// about an unsolicited response, because a hook or a webhook receiver may repeat a user's message there.
+// libraryLog is the writer for the standard log package, which libraries use. When net/http logs an unsolicited
+// response, libraryLog removes the quoted data, because a hook or a webhook receiver may have echoed a user's message
+// in that data.
 type libraryLog struct{ out io.Writer }
 
 func (l libraryLog) Write(line []byte) (int, error) {

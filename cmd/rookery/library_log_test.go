@@ -17,7 +17,7 @@ func (l logLines) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// The line comes from net/http itself, so this test fails if a release of Go words it differently.
+// This test makes net/http write the real log line, so it fails if a Go release changes the wording.
 func TestUnsolicitedResponseIsNotQuoted(t *testing.T) {
 	lines := make(logLines, 100)
 	defer log.SetOutput(log.Writer())

@@ -16,7 +16,8 @@ import (
 // buffers, the store's mapped files and the process that hashes passwords.
 const heapPercent = 80
 
-// followMemoryLimit adapts the garbage collector and the defaults to the lower of the cgroup's limit and the machine's memory.
+// followMemoryLimit fits Go's memory limit and the defaults of the node's settings to the available memory. That is the
+// cgroup's limit or the machine's memory, whichever is lower.
 func followMemoryLimit(e *settings.Effective, ofCgroup, ofMachine memlimit.Provider, log *slog.Logger) {
 	limit := int64(math.MaxInt64)
 	for _, read := range []memlimit.Provider{ofCgroup, ofMachine} {

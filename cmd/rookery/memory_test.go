@@ -11,7 +11,8 @@ import (
 	"github.com/rookery-im/rookery/node/settings"
 )
 
-// The lower of a container's limit and the machine's memory applies. It lowers only the settings that the operator has not set.
+// The available memory is the container's limit or the machine's memory, whichever is lower. The node reduces its
+// defaults to fit, but keeps any value that the operator has set.
 func TestFollowMemoryLimit(t *testing.T) {
 	const before = 1 << 40
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(before))

@@ -55,9 +55,9 @@ type record struct {
 	PagedText string `json:"pagedText,omitempty"`
 	// Seconds is a timer's duration. Programs up to 0.4 have it only in Label.
 	Seconds uint32 `json:"seconds,omitempty"`
-	// Lifetime belongs to a message, or to an isSettled record.
+	// Lifetime is set only in the record of a message, or in an isSettled record.
 	Lifetime talk.Lifetime `json:"lifetime,omitzero"`
-	// SafetyNumber belongs to an isAbsent record.
+	// SafetyNumber is set only in an isAbsent record.
 	SafetyNumber string `json:"safetyNumber,omitempty"`
 	// Instead replaces Is. Older programs report an unknown Is as damage, but ignore the name of nobody.
 	Instead string `json:"instead,omitempty"`

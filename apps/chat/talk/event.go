@@ -19,7 +19,8 @@ type Body struct {
 	Label plain.Text
 	// Seconds is the duration of a timer, or 0 if it is off.
 	Seconds uint32
-	// Lifetime is the chat's timer, as carried by the message. For an adopted timer, it is the lifetime that was adopted.
+	// Lifetime is the chat's timer setting, which the sender copied into the message. In a line that AdoptedTimer
+	// creates, it is the setting that this device had missed.
 	Lifetime Lifetime
 	// File is the pointer to a file, in JSON. Text is then its caption.
 	File string

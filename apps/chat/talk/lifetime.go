@@ -11,12 +11,13 @@ import (
 // Lifetime is the disappearing timer that was in effect when a message was written. The zero value means no lifetime.
 type Lifetime struct {
 	Seconds uint32 `json:"seconds,omitempty"`
-	// SetAt is the time of the message that set the timer. Without it, Seconds applies to this message alone.
+	// SetAt is the time of the message that set the timer. If SetAt is 0, Seconds applies only to the message that
+	// carries this Lifetime.
 	SetAt uint64 `json:"time,string,omitempty"`
 }
 
-// AdoptedTimer returns the line for a timer whose original message this device never received. The timer applies to messages
-// after the time at.
+// AdoptedTimer returns a line that stands in for a timer message that this device never received. The parameter at is
+// the line's time, and the timer applies only to later messages.
 func AdoptedTimer(peer string, timer Lifetime, at uint64) Arrived {
 	id := fmt.Sprintf("00000000-0000-8000-%04x-%012x", at>>48, at&(1<<48-1)) // as in the vault
 	body := TimerBody(timer.Seconds)
@@ -24,8 +25,9 @@ func AdoptedTimer(peer string, timer Lifetime, at uint64) Arrived {
 	return Arrived{Conversation: peer, ID: id, From: peer, Time: at, Body: body}
 }
 
-// asLifetime returns the timer that this line sets, as the lifetime for a message. An adopted timer has no order. It keeps its
-// original SetAt, because the line's time would make the timer look newer than it is.
+// asLifetime returns the timer that this line sets, in the form that a message carries. A line from AdoptedTimer has
+// Order 0. For such a line, the result keeps the original SetAt, because the line's own time would make the timer look
+// newer than it is.
 func (l *Line) asLifetime() Lifetime {
 	if l.Order == 0 {
 		return Lifetime{l.Body.Seconds, l.Body.Lifetime.SetAt}
@@ -57,8 +59,8 @@ func (c *Conversation) lifetimeAt(at uint64) Lifetime {
 	return Lifetime{}
 }
 
-// adoptMissedTimer shows and applies the timer that an arriving message carries, if that timer is newer than the one this device
-// knows. The timer starts with the message, so it deletes no older messages.
+// adoptMissedTimer shows and applies the timer setting that an arriving message carries, if that setting is newer than
+// the one this device knows. The timer applies from that message onward, so it deletes no earlier messages.
 func (m *Model) adoptMissedTimer(c *Conversation, e Arrived) []Effect {
 	stated, known := e.Body.Lifetime, c.lifetimeAt(e.Time)
 	isMisdated := stated.SetAt >= e.Time && c.HasTimers() // the stated timer may be older than the known timers
@@ -70,9 +72,9 @@ func (m *Model) adoptMissedTimer(c *Conversation, e Arrived) []Effect {
 	return m.arrived(AdoptedTimer(c.Peer, stated, e.Time-1))
 }
 
-// ownLifetime returns the part of a lifetime that deletes this message regardless of the chat's timer. Only encrypted messages
-// and the placeholders of deleted messages have such a lifetime. In plaintext, the lifetime is just the server's copy of the
-// chat's timer.
+// ownLifetime returns the lifetime after which this message is deleted, regardless of the chat's timer. Only encrypted
+// messages and the placeholders of deleted messages have such a lifetime. In a plaintext message, the Lifetime field is
+// just the server's copy of the chat's timer.
 func (b Body) ownLifetime() Lifetime {
 	if b.Protection != Encrypted && b.Kind != KindDeleted {
 		return Lifetime{}

@@ -130,7 +130,7 @@ func (e Endpoint) speaksTLS(ctx context.Context) bool {
 	return err == nil || errors.As(err, &untrusted)
 }
 
-// RoundTrip returns the shortest of a few TCP handshakes, or 0 if none succeeds.
+// RoundTrip times a few TCP handshakes and returns the shortest duration, or 0 if none succeeds.
 func (e Endpoint) RoundTrip(ctx context.Context) (shortest time.Duration) {
 	dialer := net.Dialer{Timeout: tryTimeout}
 	for range 3 {
