@@ -118,8 +118,8 @@ func (r *restoreStory) claims(want string) {
 	}
 }
 
-// Clients have seen more than a backup holds. After each of two restores of it, and after a
-// recovery, none misses a new message, or gets a used prekey.
+// Clients have seen messages that are newer than the backup. The test restores that backup twice, and then recovers a
+// cluster. Each time, no client misses a new message or gets a prekey that was already used.
 func TestClientsOutliveTheirCluster(t *testing.T) {
 	c := harness.StartCluster(t, 4, "--shards", "4", "--history", "forever")
 	s := c.Nodes[3]
@@ -142,7 +142,7 @@ func TestClientsOutliveTheirCluster(t *testing.T) {
 		data = t.TempDir()
 		harness.RunOffline(t, 0, "4 of 4 shards", "restore", "--from", saved, "--data", data)
 		harness.RunOffline(t, 1, "never overwritten", "restore", "--from", saved, "--data", data)
-		// The next era's device numbers begin one higher for each second.
+		// The first device number after a restore rises by one per second, so the next restore must wait a second.
 		nextEra := time.After(time.Second)
 		c = harness.ClusterIn(t, data)
 		s = c.Nodes[0]
@@ -181,8 +181,8 @@ func TestClientsOutliveTheirCluster(t *testing.T) {
 	r.bob.Gets(" /v1/users/erin", "erin")
 }
 
-// After the backup, direct messages take the seqs that its waiting group messages would have had.
-// However a device names those seqs, it gets the group messages, and until then their sender has no receipt.
+// Direct messages sent after the backup use the same seqs that the restored cluster gives to the queued group messages.
+// A device that presents those seqs must still get the group messages, and their sender gets no receipt before that.
 func TestCursorFromLostClusterSkipsNothing(t *testing.T) {
 	t.Parallel()
 	s := harness.StartServer(t, "--shards", "2")

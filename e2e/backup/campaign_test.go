@@ -76,7 +76,7 @@ func actionWithout(d *traffic.Director, user string) (stop func()) {
 	return stop
 }
 
-// chatter gives the phones of all users but one something to say, and returns while they are at it.
+// chatter makes the phones of all users but one send messages, and returns while they are still sending.
 func chatter(d *traffic.Director, without string) {
 	d.T.Helper()
 	sents := d.Count.Sents.Load()

@@ -15,7 +15,8 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/harness"
 )
 
-// A test copy must not tell the real receivers what happens in it, or repeat what they wait for.
+// A cluster restored as a drill must send nothing to the real webhook and push receivers: neither its own events nor
+// the jobs that were queued in the backup.
 func TestRestoreDrill(t *testing.T) {
 	t.Parallel()
 	receiver, secret := harness.NewEventReceiver(t, 0), harness.EventSecretFile(t) // the receiver refuses requests, so that the jobs stay queued

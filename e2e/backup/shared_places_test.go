@@ -24,7 +24,8 @@ func copyOfServer(s *harness.Server, flags ...string) *harness.Server {
 	return c
 }
 
-// awaitNewBackups also shows that as many periods of the sweep have passed.
+// awaitNewBackups waits for count more scheduled backups. The media sweep has the same period in these tests, so count
+// sweep periods have then passed too.
 func awaitNewBackups(s *harness.Server, count int) {
 	s.T.Helper()
 	const stored = "the scheduled backup is stored"
@@ -37,8 +38,8 @@ func awaitNewBackups(s *harness.Server, count int) {
 	})
 }
 
-// A clone of a single server runs while the original is down. The original, which the last release
-// has made, keeps its files and backups, deletes again once the clone is gone, and can roll back.
+// The last release creates a single server, and a clone of it runs while the original is down. The original keeps its
+// files and backups, resumes deleting once the clone is gone, and can still be rolled back.
 func TestACloneDeletesNothing(t *testing.T) {
 	t.Parallel()
 	for _, place := range []string{"bucket", "disk"} {

@@ -146,7 +146,8 @@ func logInNewAccount(s *harness.Server, user string) (login loggedIn) {
 	return login
 }
 
-// expectUndone checks that a login opens nothing, and that its device is told to keep its chats.
+// expectUndone checks that the tokens of a rolled-back login are refused, and that the device is told to keep its
+// chats.
 func expectUndone(s *harness.Server, login loggedIn) {
 	s.T.Helper()
 	d := s.GroupDevice(s.T, login.Token)

@@ -24,7 +24,8 @@ func rebuilt(t *testing.T, want string, args ...string) *harness.Server {
 	return s
 }
 
-// A backup has the bytes of later takedowns, also from S3. The next backup leaves a list beside it.
+// A backup still contains files that are taken down later, even if they came from S3. The next backup stores a list of
+// takedowns beside the old backup, so that a restore leaves those files out.
 func TestTakedownsOutliveARestore(t *testing.T) {
 	t.Parallel()
 	s3 := harness.StartS3(t)
@@ -78,7 +79,8 @@ func TestTakedownsOutliveARestore(t *testing.T) {
 	harness.RunOffline(t, 2, "line 1 must be a media id", "recover", "--from", s.DataDir(), "--taken-down", s3.KeyFile("m_short"))
 }
 
-// A schedule stores the list without another backup, as soon as its destination is back.
+// With scheduled backups, the node stores the list of takedowns as soon as the destination is reachable again. It does
+// not wait for the next backup.
 func TestTakedownReachesScheduledBackups(t *testing.T) {
 	t.Parallel()
 	to := t.TempDir()
@@ -116,7 +118,8 @@ func TestTakedownReachesScheduledBackups(t *testing.T) {
 	harness.RunOffline(t, 0, "Left out 1 media", "restore", "--from", saved, "--data", t.TempDir(), "--skip-damaged-lists")
 }
 
-// Every node may be lost the moment that a takedown has returned, whichever node took the call.
+// A takedown must be listed beside the backups before its call returns, whichever node took the call, because all nodes
+// may be lost right afterwards.
 func TestTakedownIsListedWhenItReturns(t *testing.T) {
 	t.Parallel()
 	to := t.TempDir()
@@ -152,8 +155,8 @@ func TestTakedownIsListedWhenItReturns(t *testing.T) {
 	harness.RunOffline(t, 0, "Left out 3 media", "restore", "--from", saved, "--data", t.TempDir())
 }
 
-// A restored cluster takes down bytes that it got anew. The old cluster's backup has them as another
-// file, and an unrelated cluster's backup keeps its own.
+// A file is uploaded again to a restored cluster, and then taken down. The takedown also applies to the old cluster's
+// backup, which has the same bytes as a different file. It does not apply to an unrelated cluster's backup.
 func TestSuccessorsTakedownReachesOlderBackups(t *testing.T) {
 	t.Parallel()
 	to := t.TempDir()
@@ -183,7 +186,8 @@ func TestSuccessorsTakedownReachesOlderBackups(t *testing.T) {
 	harness.RunOffline(t, 0, "Left out 0 media", "restore", "--from", filepath.Join(to, "unrelated"), "--data", t.TempDir(), "--apply-list", status.Cluster)
 }
 
-// A node that was down lacks a takedown, so a restore warns until it has a majority of the replicas.
+// A node that was down has missed a takedown. A restore that reads takedowns from data directories therefore warns
+// until it is given the directories of a majority of the replicas.
 func TestTakedownsFromDataDirectories(t *testing.T) {
 	t.Parallel()
 	c, saved := harness.StartCluster(t, 3, "--shards", "1"), t.TempDir()

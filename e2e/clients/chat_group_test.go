@@ -57,7 +57,7 @@ func TestChatGroup(t *testing.T) {
 		"* talking in #Book club", "hh:mm > #Book club: hi from a script [✓ sent]", "* 3 members: alice (owner), bob, carol")
 	alice.Shows(`── carol joined$`, `carol +hi from a script$`)
 
-	// The ticks wait for the slowest member.
+	// The second tick appears only when every member has the message.
 	alice.Enters("welcome")
 	bob.Shows(`alice +welcome$`)
 	alice.Shows(`✓   you +welcome$`)
@@ -69,7 +69,7 @@ func TestChatGroup(t *testing.T) {
 	carol("/read #Book club\n/history #Book club\n", 0, "* today hh:mm * #Book club: carol joined", "* today hh:mm alice in #Book club: welcome")
 	alice.Shows(`✓✓◉ you +welcome$`)
 
-	// A group's name is another user's text.
+	// Another user chooses a group's name, so escape sequences in the name must have no effect.
 	carol("/group \x1b[2J\x1b]0;pwned\a\x1b[31mevil\u202e @bob\n", 0, "* talking in #evil")
 	bob.Shows(`^  #evil +│`, `alice +welcome$`)
 

@@ -15,7 +15,7 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/harness"
 )
 
-// The ways in, and those that are shut: each says what to do.
+// The test tries each way to register or log in. Whenever one fails, the chat says what to do.
 func TestChatLogin(t *testing.T) {
 	s := harness.StartServer(t, "--registration", "invite")
 	x := harness.StartTmux(t)
@@ -38,7 +38,7 @@ func TestChatLogin(t *testing.T) {
 	a.Answers(`Invitation link or code`, strings.Fields(s.CtlOutput("invite"))[0])
 	a.Shows(`online$`)
 
-	// One account is open once; a second terminal is for somebody else.
+	// An account can be open in only one terminal. A second terminal must use another account.
 	b := x.Open("b", harness.ChatCommand(t, s, state, "--user", "alice"))
 	b.Shows(`alice is open in another rookery chat`, `left with 1`)
 	b.Again(harness.ChatCommand(t, s, state))
@@ -68,7 +68,7 @@ func TestChatLogin(t *testing.T) {
 	a.Typed("/to alice")
 	a.Key("Enter")
 
-	// The terminal goes away: ssh, or a window that was closed. The draft stays.
+	// The draft survives SIGHUP, as when an ssh connection drops or a window is closed.
 	a.Typed("not lost at all")
 	a.Shows(`> not lost at all$`)
 	kill(t, a, syscall.SIGHUP)
@@ -76,7 +76,7 @@ func TestChatLogin(t *testing.T) {
 	a.Again(harness.ChatCommand(t, s, state))
 	a.Shows(`> not lost at all$`)
 
-	// Nobody listens, and no such name.
+	// First the server is unreachable, and then the account does not exist.
 	c := x.Open("c", harness.ChatCommand(t, &harness.Server{T: t, Address: "127.0.0.1:1"}, filepath.Join(dir, "c"), "--user", "carol"), "ROOKERY_PASSWORD=1234567890")
 	c.Shows(`connection refused`, `rookery serve`, `left with 1`)
 	c = x.Open("c2", harness.ChatCommand(t, s, filepath.Join(dir, "c"), "--user", "carol"))
@@ -95,7 +95,7 @@ func TestChatLogin(t *testing.T) {
 	d.Shows(`does not accept new accounts`, `left with 1`)
 }
 
-// A name that is taken costs a try, not the way in.
+// If the chosen name is taken, the chat asks for a name again, and the user can still log in.
 func TestChatNameTaken(t *testing.T) {
 	s := harness.StartServer(t)
 	harness.Register(t, s, "alice", "correct horse")
@@ -113,8 +113,8 @@ func TestChatNameTaken(t *testing.T) {
 	a.Shows(`alice on .* online$`)
 }
 
-// A server that was set up anew knows nobody, and an account that this terminal
-// knows is no way to stay outside.
+// A server whose data was wiped has no accounts. The account stored in this terminal must not lock the user out of that
+// server.
 func TestChatServerSetUpAnew(t *testing.T) {
 	data := filepath.Join(t.TempDir(), "data")
 	s := harness.NewServerIn(t, data)

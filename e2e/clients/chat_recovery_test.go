@@ -70,7 +70,7 @@ func TestChatRefusesALineThatNoDeviceCanDecrypt(t *testing.T) {
 	anna.Run("@ben and buy milk\n", 1, "ben has no device that can read encrypted messages")
 }
 
-// The history ends with its device, and the name's next owner sees nothing of it.
+// The chat erases its history when the device is unlinked, so a new account with the same name sees none of it.
 func TestChatErasesHistoryOfUnlinkedDevice(t *testing.T) {
 	t.Parallel()
 	s := harness.StartServer(t, "--shards", "4")

@@ -17,8 +17,8 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/harness"
 )
 
-// session is a recorded one: the screens at named moments, volatile parts
-// masked, compared with testdata/chat-session.txt. E2E_UPDATE=1 records anew.
+// session is a recorded chat session: the screens at named moments, with volatile parts masked. The test compares them
+// with testdata/chat-session.txt. E2E_UPDATE=1 records that file again.
 type session struct {
 	t        *testing.T
 	want     map[string]string
@@ -84,7 +84,7 @@ func (r *session) close() {
 	}
 }
 
-// sendAs sends a text by REST, with whatever bytes.
+// sendAs sends a text by REST. The text may contain any bytes.
 func sendAs(t *testing.T, s *harness.Server, token, to, text string) {
 	t.Helper()
 	harness.PostJSON(t, s, "/v1/messages", token, map[string]any{
@@ -92,8 +92,8 @@ func sendAs(t *testing.T, s *harness.Server, token, to, text string) {
 	}, &struct{}{})
 }
 
-// Two people meet in two terminals, and a recording of what they see is held
-// against the screens. Every step waits for what a person would wait for.
+// Two people chat in two terminals, and the test compares their screens with a recording. Every step waits for what a
+// person would wait for.
 func TestChat(t *testing.T) {
 	s := harness.StartServer(t)
 	x := harness.StartTmux(t)
@@ -102,7 +102,7 @@ func TestChat(t *testing.T) {
 	dir := t.TempDir()
 	aliceState, bobState := filepath.Join(dir, "alice"), filepath.Join(dir, "bob")
 
-	// The very first time: a name, a password, and in.
+	// On the first run, the chat asks for a name and a password, and then logs in.
 	alice := x.Open("alice", harness.ChatCommand(t, s, aliceState))
 	alice.Shows(`^Name: $|^Name:$`)
 	alice.Typed("al ice")
@@ -124,7 +124,8 @@ func TestChat(t *testing.T) {
 	alice.Shows(`online$`, `Nobody to talk with yet`)
 	r.moment("a new account", alice)
 
-	// One tick while Bob has no device, two when he has it, then read.
+	// The message has one tick while Bob has no device, two ticks once he receives it, and a read mark once he reads
+	// it.
 	alice.Typed("/to bob")
 	alice.Key("Enter")
 	alice.Shows(`│bob`)
@@ -142,7 +143,7 @@ func TestChat(t *testing.T) {
 	alice.Shows(`✓✓◉ you hello bob$`)
 	r.moment("read", alice)
 
-	// Typing shows while it goes on, and ends with the line.
+	// The typing indicator appears while Bob types, and disappears when he sends the line.
 	bob.Typed("hi, ")
 	alice.Shows(`│bob · Bob · typing…`)
 	r.moment("typing", alice)
@@ -168,7 +169,7 @@ func TestChat(t *testing.T) {
 	bob.Key("Tab")
 	bob.Shows(`✓✓◉ you +hi, two$`)
 
-	// The node dies. It shows, and what is typed waits.
+	// The node is killed. Both chats show that they are offline, and queue new messages.
 	s.Kill()
 	alice.Shows(`offline`)
 	bob.Shows(`offline`)
@@ -177,7 +178,7 @@ func TestChat(t *testing.T) {
 	alice.Shows(`◷   you while you were out$`, `◷1 not sent`)
 	r.moment("offline", alice)
 
-	// Even the chat dies, and comes back without the node.
+	// The chat is killed too, and restarts while the node is still down.
 	alice.Typed("half a sen")
 	harness.Eventually(t, "the draft is kept", func() error { return harness.FileHolds(t, aliceState, "half a sen") })
 	kill(t, alice, syscall.SIGKILL)
@@ -194,7 +195,7 @@ func TestChat(t *testing.T) {
 		t.Errorf("Bob has it %d times:\n%s", n, bob.Screen())
 	}
 
-	// Leaving gives the terminal back; so does being told to.
+	// The chat restores the terminal when it exits, both on Ctrl-C and on SIGTERM.
 	alice.Key("C-c")
 	alice.Shows(`left with 0, icanon echo`)
 	restored(t, alice)
@@ -237,7 +238,7 @@ func kill(t *testing.T, p *harness.Pane, sig syscall.Signal) {
 	}
 }
 
-// restored checks what a program could leave behind in a terminal.
+// restored checks that the chat has reset the terminal's screen, cursor, mouse and keypad modes.
 func restored(t *testing.T, p *harness.Pane) {
 	t.Helper()
 	if got := p.Is("#{alternate_on} #{cursor_flag} #{mouse_any_flag} #{keypad_cursor_flag}"); got != "0 1 0 0" {
@@ -248,7 +249,7 @@ func restored(t *testing.T, p *harness.Pane) {
 // deviceWarning is the line about a device without keys, which comes in whichever run first notices it.
 var deviceWarning = regexp.MustCompile(`.*(has a new device|was linked to your account without approval).*\n`)
 
-// The same by lines through pipes, as a script would.
+// The chat also works in line mode through pipes, as a script would use it.
 func TestChatByLines(t *testing.T) {
 	s := harness.StartServer(t)
 	dir := t.TempDir()
@@ -260,8 +261,8 @@ func TestChatByLines(t *testing.T) {
 			t.Errorf("%s typed %q\nexit %d, want %d\ngot\n%swant\n%sand on stderr %q, want %q", user, input, got, code, out, want, errs, complaint)
 		}
 	}
-	// arrives looks again and again, as receipts take their time, until all of
-	// these were printed; each may be but once.
+	// arrives runs the chat repeatedly until it has printed all the wanted lines, because receipts arrive with a delay.
+	// Each line must be printed only once.
 	arrives := func(user string, want ...string) {
 		t.Helper()
 		var seen []string
@@ -300,8 +301,8 @@ func TestChatByLines(t *testing.T) {
 			"* today hh:mm alice: hello\n* today hh:mm alice: how are you?\n* today hh:mm alice: /slash\n* today hh:mm alice: red\n* today hh:mm > alice: fine [✓ sent]\n", "", 0)
 	arrives("alice", "hh:mm > bob: hello [✓✓◉ read]", "hh:mm > bob: how are you? [✓✓◉ read]", "hh:mm > bob: /slash [✓✓◉ read]", "hh:mm > bob: red [✓✓◉ read]", "hh:mm bob: fine")
 	arrives("bob", "hh:mm > alice: fine [✓✓ delivered]")
-	// By a token alone, as where an outside issuer makes them: another device, with a place of its own.
-	// It has no keys, so it needs no approval.
+	// Another device, with its own state folder, logs in with only a token, as with an external issuer. The device has
+	// no keys, so it needs no approval.
 	token := filepath.Join(dir, "token")
 	if err := os.WriteFile(token, []byte(harness.LinkDevice(t, s, "alice", "correct horse")+"\n"), 0o600); err != nil {
 		t.Fatal(err)

@@ -227,7 +227,7 @@ func TestFramesByREST(t *testing.T) {
 	})
 }
 
-// silentWebSocket is one that never says hello.
+// silentWebSocket opens a WebSocket that never sends a hello.
 func silentWebSocket(c *harness.Caller, t *testing.T) net.Conn {
 	t.Helper()
 	return beginRequest(c, t, "GET /v1/ws HTTP/1.1\r\nHost: x\r\n"+strings.Join(harness.HandshakeHeaders, "\r\n")+"\r\n\r\n", "HTTP/1.1 101")

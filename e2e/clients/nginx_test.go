@@ -17,8 +17,8 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/harness"
 )
 
-// Every transport works through the documented nginx configuration, and limits and URLs are
-// those of the client.
+// Every transport works through the documented nginx configuration. Limits apply to the client's address, and URLs use
+// the address that the client called.
 func TestBehindNginx(t *testing.T) {
 	t.Parallel()
 	s := harness.StartServer(t, "--trusted-proxies", "127.0.0.1", "--rate-login", "0.001/1", "--streams-per-address", "1")

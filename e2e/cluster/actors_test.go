@@ -42,7 +42,7 @@ func (c runningCtl) printed() string {
 	return string(text)
 }
 
-// prints waits for output that matches each pattern, in which a space stands for several.
+// prints waits for output that matches each pattern. A space in a pattern also matches several spaces.
 func (c runningCtl) prints(patterns ...string) {
 	c.t.Helper()
 	for _, pattern := range patterns {
@@ -55,8 +55,8 @@ func (c runningCtl) prints(patterns ...string) {
 	}
 }
 
-// Through a gateway that has neither their actors nor their sessions, an operator follows users'
-// messages, finds who is busy, and learns which node is missing.
+// An operator traces users' messages, finds the busy users, and learns which node is missing. The operator uses a
+// gateway that has none of these users' actors or sessions.
 func TestClusterOperatorLooksAtActors(t *testing.T) {
 	t.Parallel()
 	c := harness.StartCluster(t, 3, "--shards", "6", "--loops", "2")
@@ -97,7 +97,7 @@ func TestClusterOperatorLooksAtActors(t *testing.T) {
 	})
 	trace.prints("accepted "+own, "written "+own+".*carol/1")
 
-	// A block, and refusals by an actor and by gateways.
+	// One message is blocked, and others are refused by an actor or by gateways.
 	private, blocked, lost, invalid, byREST := harness.NewID(), harness.NewID(), harness.NewID(), harness.NewID(), harness.NewID()
 	alice.Do("POST /v1/messages", message(private, "carol"), nil)
 	bob.Do("PUT /v1/users/bob/blocks/carol", "", nil)

@@ -37,7 +37,8 @@ func awaitStatusText(s *harness.Server, want string) {
 	})
 }
 
-// The copy of a running node stops for good, and the node goes on. A stopped node may move.
+// A copy of a running node stops permanently, and the original keeps running. A stopped node may move to another
+// address.
 func TestClusterRefusesClones(t *testing.T) {
 	t.Parallel()
 	const refusal = "is a copy of a node that was still running"
@@ -56,7 +57,8 @@ func TestClusterRefusesClones(t *testing.T) {
 	second.Stop()
 	refusesToStart(clone, refusal)
 
-	// The old machine boots after a move. It has the same incarnation, and does not know the new address.
+	// The node moves to a new address, and then its old machine boots. The old copy has the same incarnation, and does
+	// not know the new address.
 	moved := cloneServer(second)
 	moved.Restart()
 	(&harness.Cluster{T: t, Nodes: []*harness.Server{first, moved}}).AwaitReplicated()
@@ -64,7 +66,7 @@ func TestClusterRefusesClones(t *testing.T) {
 	moved.Client(alice).Send(t, "bob", "from the new address")
 }
 
-// A node that the members cannot call names its port, in the status too.
+// If the members cannot connect to a node, that node reports its peer port, also in the status.
 func TestClusterNamesAClosedPeerPort(t *testing.T) {
 	t.Parallel()
 	first, _ := harness.FirstOfTokenCluster(t)

@@ -11,7 +11,8 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/harness"
 )
 
-// A node stops. A watcher never sees its client offline that reconnects elsewhere, and does see the one that stays away.
+// A node stops and redirects its two clients. A watcher sees the client that stays away go offline, but never the
+// client that reconnects to another node.
 func TestClusterHidesRedirects(t *testing.T) {
 	c := harness.StartCluster(t, 3, "--shards=8")
 	tokens := c.People(1, "watcher", "returns", "leaves")
@@ -38,8 +39,8 @@ func TestClusterHidesRedirects(t *testing.T) {
 	}
 }
 
-// A node that starts again at once takes its shards back, and the next one to stop gives its own away.
-// The backend still hears of each redirected client that stays away.
+// A node restarts at once and takes its shards back, and then another node stops and hands its shards over. The backend
+// still gets user.offline for each redirected client that does not reconnect.
 func TestClusterReportsThoseWhoStayAway(t *testing.T) {
 	r := harness.NewEventReceiver(t, 1000)
 	c := harness.StartCluster(t, 3, append(r.Flags, "--webhook-events=user.offline")...)

@@ -12,8 +12,8 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/traffic"
 )
 
-// A token for gateways never leads to the data role. A gateway that was dropped for being down
-// returns, unless the operator removes it. A removed data node is cut off at once.
+// A join token for gateways never grants the data role. A gateway that was dropped for being down can rejoin, unless
+// the operator removes it. A removed data node is disconnected at once.
 func TestClusterRolesAndRevocation(t *testing.T) {
 	t.Parallel()
 	first, _ := harness.FirstOfTokenCluster(t, "--remove-gateways-after=1s")
@@ -52,7 +52,7 @@ func TestClusterRolesAndRevocation(t *testing.T) {
 
 	gateway.Extra = nil
 	refusesToStart(gateway, "--roles gateway")
-	// With its files named as an offline CA's, the node skips its own check.
+	// If these flags name its TLS files, as with an offline CA, the node skips its own check of its role.
 	gateway.Args = gateway.Args[:len(gateway.Args)-2] // the token
 	gateway.Extra = []string{
 		"--cluster-key", gateway.TLSFile("cluster.key"), "--node-ca", gateway.TLSFile("ca.pem"),
@@ -75,7 +75,8 @@ func TestClusterRolesAndRevocation(t *testing.T) {
 	d.AwaitEnd(data, 0, "permanently removed")
 	refusesToStart(data, "certificate is revoked")
 
-	// Without the first node's vote its data would be lost, so it is not cut off before that has moved.
+	// The first node has the only copy of the data, so even a forced removal keeps it connected until the data has
+	// moved.
 	last := harness.Joiner(t, forData)
 	last.Restart()
 	last.Ctl("node", "remove", "--force", "1")

@@ -86,7 +86,7 @@ func TestClusterShutsOutARemovedDataNode(t *testing.T) {
 	}
 	c.AwaitReplicated()
 
-	// From its second start on, the impostor announces a later start of the member, at its own address.
+	// From its second start on, the impostor claims to be the member, restarted at the impostor's address.
 	impostor.ExpectShutOut()
 	impostor.Kill()
 	impostor.ExpectShutOut()

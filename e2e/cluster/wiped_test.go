@@ -52,7 +52,8 @@ func TestClusterWipedNodes(t *testing.T) {
 	third.Kill()
 	refusesToStart(first, "refusing to create a second cluster") // although nobody calls now
 
-	// Now it cannot know, until a member is back.
+	// With all other members down, the wiped node cannot know that the cluster exists. It finds out when a member is
+	// back.
 	wipeNode(first)
 	first.Restart()
 	second.Start()
@@ -77,7 +78,7 @@ func TestClusterWipedNodes(t *testing.T) {
 	first.Restart()
 }
 
-// The same holds with a shared secret.
+// In a cluster with a shared secret, a wiped first node also refuses to create a second cluster.
 func TestClusterWipedNodeWithSecret(t *testing.T) {
 	t.Parallel()
 	secret := filepath.Join(t.TempDir(), "secret")
@@ -106,7 +107,8 @@ func callUntil(s *harness.Server, peer, logged, name string) {
 	})
 }
 
-// After `rookery init` the service has no setting that creates a cluster, so no caller can stop it.
+// After `rookery init`, the node runs without any setting that creates a cluster. So a connection from another
+// cluster's node cannot make it stop.
 func TestClusterInit(t *testing.T) {
 	t.Parallel()
 	peer := harness.FreeAddress(t)
@@ -126,8 +128,8 @@ func TestClusterInit(t *testing.T) {
 	s.AwaitLogged("has created a second cluster")
 }
 
-// Anyone can call like a member. That must not stop a cluster with an account, even of one node.
-// A port scan does not stop a first start.
+// Anyone can connect to the peer port and claim to be a member. That must not stop a cluster that has an account, even
+// a cluster of one node. A port scan must not stop a node's first start.
 func TestClusterIgnoresStrangers(t *testing.T) {
 	t.Parallel()
 	s, peer := harness.FirstOfTokenCluster(t)

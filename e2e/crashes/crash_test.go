@@ -16,10 +16,9 @@ import (
 	"github.com/rookery-im/rookery/internal/testing/seedtest"
 )
 
-// kill -9, again and again, while devices send, read, ack, hang up and come
-// back, and users join and leave a group: nothing acknowledged lost, nothing
-// twice, nothing out of order, no receipt early or lost. TEST_SEED replays the
-// choices of a run (the machine's timing stays its own), E2E_ROUNDS makes it longer.
+// The server is killed repeatedly while devices send, read, ack and reconnect, and users join and leave a group. No
+// acknowledged message is lost, duplicated or reordered, and no receipt is early or lost. TEST_SEED replays a run's
+// random choices, but not its timing. E2E_ROUNDS makes the run longer.
 func TestCrashes(t *testing.T) {
 	for _, loops := range []string{"1", "4"} {
 		t.Run("loops="+loops, func(t *testing.T) { crashes(t, loops) })
@@ -61,8 +60,8 @@ func crashes(t *testing.T, loops string) {
 // crashRound makes every phone send, kills the server at a moment chosen by the seed, and restarts the server.
 func crashRound(d *traffic.Director, round int) {
 	d.T.Helper()
-	// Some lives write checkpoints all the time, some never come to it: then
-	// all of it is replayed from the log.
+	// Some runs of the server write checkpoints constantly. Others are killed before their first checkpoint, so the
+	// next start replays all their writes from the log.
 	writes, erasing := writesCheckpoints(d), erases(d)
 	d.Server.Extra = []string{"--checkpoint-every", []string{"50ms", "400ms", "10m"}[d.RNG.IntN(3)], "--hibernate-after", "10ms"}
 	if d.RNG.IntN(3) == 0 { // some runs refuse sends for a while
@@ -102,13 +101,12 @@ func crashRound(d *traffic.Director, round int) {
 	d.Server.Restart()
 }
 
-// writesCheckpoints says whether this life of the server does, by the flags that it
-// was started with.
+// writesCheckpoints reports whether the server was last started with flags for frequent checkpoints.
 func writesCheckpoints(d *traffic.Director) bool {
 	return slices.Contains(d.Server.Extra, "50ms") || slices.Contains(d.Server.Extra, "400ms")
 }
 
-// awaitCheckpoint waits until this life of the server has written one.
+// awaitCheckpoint waits until the server has written a checkpoint since its last start.
 func awaitCheckpoint(d *traffic.Director) {
 	d.T.Helper()
 	harness.Eventually(d.T, "a checkpoint", func() error {

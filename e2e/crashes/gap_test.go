@@ -15,7 +15,7 @@ import (
 
 const fortyDays = 40 * 24 * time.Hour
 
-// sendToGroup gives all of them one message in a new group.
+// sendToGroup sends one message to a new group of all the absent users.
 func sendToGroup(a *harness.AbsentUsers, through *harness.Server) {
 	a.T.Helper()
 	var members []string
@@ -57,7 +57,8 @@ func TestGapOnOneNode(t *testing.T) {
 	users.ExpectNothingLost(s)
 }
 
-// By the clock of the machine that restores or recovers, every message and device is ten days overdue.
+// The machine that runs restore or recover has its clock 40 days ahead. By that clock, every message and device expired
+// ten days ago.
 func TestGapInARestore(t *testing.T) {
 	t.Parallel()
 	old, saved := t.TempDir(), t.TempDir()

@@ -57,8 +57,8 @@ func TestClusterLeadsByRightClocks(t *testing.T) {
 	}
 }
 
-// A node returns with a view in which history is off, and a clock by which all history is too old.
-// The clock is too little ahead for the node's own check. All shards keep old and new messages.
+// A node restarts with an outdated cluster view in which history is off. By its clock all history has expired, but the
+// clock's error is too small for the node's own check to detect. All shards must keep old and new messages.
 func TestClusterKeepsHistoryDespiteOneNode(t *testing.T) {
 	c, clock := &harness.Cluster{T: t}, &harness.WallClock{T: t}
 	first := c.Add("--shards", "6")
@@ -91,8 +91,8 @@ func TestClusterKeepsHistoryDespiteOneNode(t *testing.T) {
 	}
 }
 
-// By the clock of a node that joins, every message and device is ten days overdue. It first has one
-// other node to compare with, and then two.
+// A node joins with its clock 40 days ahead. By that clock, every message and device expired ten days ago. The node can
+// first compare its clock with one other node, and later with two.
 func TestClusterOutvotesAJoiningClock(t *testing.T) {
 	c, clock := &harness.Cluster{T: t}, &harness.WallClock{T: t, Offset: 40 * 24 * time.Hour}
 	first := c.Add("--shards", "6")
@@ -128,7 +128,7 @@ func TestClusterOutvotesAJoiningClock(t *testing.T) {
 	users.ExpectNothingLost(first)
 }
 
-// All nodes start with clocks that agree, and are 40 days ahead. They delete once an operator confirms that.
+// All nodes restart with their clocks 40 days ahead. They delete expired data only after an operator confirms the time.
 func TestClusterWaitsAfterALeap(t *testing.T) {
 	c, clocks := &harness.Cluster{T: t}, []*harness.WallClock{{T: t}, {T: t}, {T: t}}
 	for _, clock := range clocks {
@@ -163,7 +163,7 @@ func TestClusterWaitsAfterALeap(t *testing.T) {
 	})
 }
 
-// One node's low limits delete nothing, also while the others are down in turn. They hold once
+// Short retention limits on one node delete nothing, even while the other nodes are down in turn. The limits apply once
 // every node has them.
 func TestClusterObeysTheLongestLimits(t *testing.T) {
 	c, backups := &harness.Cluster{T: t}, t.TempDir()

@@ -53,8 +53,8 @@ func TestClusterRollingRestart(t *testing.T) {
 	}
 }
 
-// sendWithoutRetries sends to each recipient until stop is called. That returns the first answer
-// which was not the expected sent.
+// sendWithoutRetries sends to each recipient until stop is called. The stop function returns an error for the first
+// response that was not the expected sent frame.
 func sendWithoutRetries(s *harness.Server, token string, recipients []string) (stop func() error) {
 	conn, _, err := s.Hello(token)
 	if err != nil {

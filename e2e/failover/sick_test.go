@@ -201,7 +201,7 @@ func termsAt(s *harness.Server) (terms []uint64) {
 	return terms
 }
 
-// sickGauges sums the gauge for node 1 on which the shipped alert fires.
+// sickGauges sums node 1's member_sick gauge over all causes. The shipped alert fires on this gauge.
 func sickGauges(s *harness.Server) (sum float64) {
 	for _, cause := range []string{"loss", "delay", "flapping", "broken", "disk", "cpu"} {
 		value, _ := s.Measure(fmt.Sprintf(`rookery_cluster_member_sick{cause=%q,member="1"}`, cause))

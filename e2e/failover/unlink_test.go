@@ -13,8 +13,8 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/harness"
 )
 
-// Devices are connected to node 3, which is cut off from node 1 only. Node 2 then hands its shards
-// over, so node 1 leads some whose sessions it does not know, and unlinks their devices.
+// Devices are connected to node 3, which is cut off from node 1 only. Node 2 then hands its shards over, so node 1
+// leads some shards without knowing their sessions. The test unlinks the devices of those sessions.
 func TestClusterUnlinksBehindPartialCut(t *testing.T) {
 	w := harness.NewNetwork(t, 3)
 	c := harness.StartHosts(t, w, 3)

@@ -12,7 +12,7 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/harness"
 )
 
-// A file that is lost for good is named in the export, and does not keep its owner from the rest.
+// An export lists a file that is permanently lost, and still contains the owner's other data.
 func TestExportNamesLostFiles(t *testing.T) {
 	t.Parallel()
 	for name, lose := range map[string]func(path string) error{
@@ -37,7 +37,8 @@ func TestExportNamesLostFiles(t *testing.T) {
 	}
 }
 
-// An object that S3 has lost is named too. While S3 is down, the export fails, because a later one can be whole.
+// An export also lists an object that S3 has lost. While S3 is down, the export fails, because a later export can be
+// complete.
 func TestExportFromS3(t *testing.T) {
 	t.Parallel()
 	s3 := harness.StartS3(t)

@@ -23,8 +23,8 @@ func awaitGone(c harness.MediaClient, id string) {
 	})
 }
 
-// A file stays while any history has a message that points to it, across a crash and a restore into
-// other shards, and goes after the last.
+// A file is kept while any history has a message that refers to it, even across a crash and a restore with another
+// shard count. The file is deleted after the last such message.
 func TestHistoryKeepsFiles(t *testing.T) {
 	t.Parallel()
 	flags := []string{"--history", "forever", "--time-to-live", "3s", "--rate-requests", "100000/100000"}

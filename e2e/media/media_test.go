@@ -88,7 +88,7 @@ func TestMediaUploadAndDownload(t *testing.T) {
 	}
 	s.AwaitMediaFiles(0)
 
-	// What a browser would run is served as a download of unknown type.
+	// A file that a browser would execute is served as a download of unknown type.
 	for _, kind := range []string{"text/html", "image/svg+xml", "text/javascript", "video/x+xml"} {
 		u := alice.Upload("type=image&name="+url.QueryEscape(`../a"; b=<c>`+"\u202egpj.html"), kind, []byte("<script>1</script>"))
 		header, _ := bob.Exchange(200, "GET", "/v1/media/"+u.ID, "")
@@ -179,7 +179,7 @@ func halfRequest(s *harness.Server, text string) string {
 	return string(body)
 }
 
-// An id goes when its time has run out, unless it is a picture.
+// A media id expires after its time-to-live, unless it is the picture of a user or a group.
 func TestMediaExpires(t *testing.T) {
 	t.Parallel()
 	s := harness.StartServer(t, "--shards", "4", "--time-to-live", "3s")
@@ -190,7 +190,7 @@ func TestMediaExpires(t *testing.T) {
 	var group struct{ Group string }
 	alice.Decode(201, "POST", "/v1/groups", `{"icon":"`+icon.ID+`"}`, &group)
 
-	// The second round outlasts the sweep that asks the holders.
+	// The second round lasts until after the sweep has checked whether the pictures are still in use.
 	for range 2 {
 		plain := alice.Upload("type=image", "image/png", []byte("plain"))
 		var renewed harness.Uploaded

@@ -30,7 +30,7 @@ func TestMediaInS3(t *testing.T) {
 		t.Error("the range has wrong bytes")
 	}
 
-	// A damaged block is never served, and the same upload repairs it.
+	// A damaged block is never served, and uploading the same file again repairs it.
 	damaged := bytes.Clone(photo)
 	damaged[200_000] ^= 1
 	s3.Put(key, damaged)

@@ -14,7 +14,8 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/harness"
 )
 
-// A takedown ends every id of the bytes, whatever holds them. Deleting an account ends only its own.
+// A takedown deletes every id with the same bytes, whatever refers to that id. Deleting an account deletes only the
+// account's own ids.
 func TestTakedownInS3(t *testing.T) {
 	t.Parallel()
 	s3 := harness.StartS3(t)
@@ -48,7 +49,7 @@ func TestTakedownInS3(t *testing.T) {
 	s3.AwaitObjects(0)
 }
 
-// A takedown leaves the thumbnail in the file's message, until a backend removes that.
+// A takedown leaves the thumbnail in the message that refers to the file, until a backend removes the message.
 func TestRemovalTakesTheThumbnail(t *testing.T) {
 	t.Parallel()
 	s := harness.StartServer(t, "--shards", "2", "--history", "forever")
@@ -111,7 +112,8 @@ func TestClusterMediaTakedown(t *testing.T) {
 	}
 }
 
-// With history, the object of an expired id leaves S3, and a held one stays as long as its message.
+// With history on, an expired id's object is deleted from S3, but an object that a message refers to stays as long as
+// the message.
 func TestMediaHoldsInS3(t *testing.T) {
 	t.Parallel()
 	s3 := harness.StartS3(t)

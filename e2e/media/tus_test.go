@@ -18,7 +18,8 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/harness"
 )
 
-// beginPatch promises some bytes, sends a part, and leaves the connection open.
+// beginPatch starts a PATCH that declares a Content-Length, sends only a part of the body, and leaves the connection
+// open.
 func beginPatch(s *harness.Server, token, path string, offset, promised int, part []byte) net.Conn {
 	s.T.Helper()
 	conn, err := net.Dial("tcp", s.Address)
@@ -63,7 +64,8 @@ func TestResumableUpload(t *testing.T) {
 	bob.Refused(404, "no such upload", "PATCH", path, "x", harness.TusAt(1000)...)
 	bob.Refused(404, "no such upload", "DELETE", path, "", harness.TusVersion)
 
-	// A hung request keeps what it has brought, and can add nothing once it is displaced.
+	// The node keeps the bytes that a hung request has sent. Once a newer request takes over, the hung request can add
+	// nothing.
 	hung := beginPatch(s, tokens["alice/1"], path, 1000, 10_000, data[1000:5000])
 	awaitUploadSize(s, path, 5000)
 	alice.AppendAt(path, 5000, data[5000:6000])

@@ -9,7 +9,7 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/harness"
 )
 
-// A file lives exactly as long as some vault lists it and its uploader allows, across a crash.
+// A file is kept exactly as long as some vault lists it and its uploader has not deleted it, even across a crash.
 func TestVaultKeepsMedia(t *testing.T) {
 	t.Parallel()
 	s := harness.StartServer(t, "--shards", "4", "--time-to-live", "4s", "--vault-size", "100")
@@ -29,7 +29,8 @@ func TestVaultKeepsMedia(t *testing.T) {
 	s.Restart()
 	alice, bob, carol = client("alice"), client("bob"), client("carol")
 
-	// The refused file was held last, so the sweep that drops it has asked about the others.
+	// The refused file got its hold last, so the sweep that deletes it has already checked the holds of the other
+	// files.
 	s.AwaitMediaFiles(4)
 	bob.ExpectVault(first.Version, shared, left, deleted, orphan)
 	bob.Expect(left, []byte("left"))

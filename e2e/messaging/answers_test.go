@@ -35,7 +35,8 @@ func expectMessage(b harness.Backend, t *testing.T, path, id string) map[string]
 	return page
 }
 
-// An empty page would say that the chat has no messages.
+// A chat is found whatever the letter case of the user id. An empty page would wrongly suggest that the chat has no
+// messages.
 func TestChatIsFoundInAnyCase(t *testing.T) {
 	_, _, ann, mallory := twoUsersWithHistory(t, "mallory")
 	first, second := sendSpam(mallory, "ann", "TEXT"), sendSpam(mallory, "ann", "TEXT")
@@ -49,7 +50,8 @@ func TestChatIsFoundInAnyCase(t *testing.T) {
 	}
 }
 
-// An empty result would say that the words are not there. Earlier plaintext is still found, also of a deleted account.
+// Searching an encrypted chat is refused, because an empty result would suggest that the words do not occur. Earlier
+// plaintext is still found, even if its sender's account is deleted.
 func TestSearchOfAnEncryptedDirectChat(t *testing.T) {
 	_, b, ann, eve := twoUsersWithHistory(t, "eve")
 	plain := sendSpam(eve, "ann", "TEXT")
@@ -63,7 +65,7 @@ func TestSearchOfAnEncryptedDirectChat(t *testing.T) {
 	expectMessage(ann, t, "/search?q=spam&conversation=eve", plain)
 }
 
-// The paths of these calls do not name the user whom they concern.
+// The audit log finds these moderation calls by the affected user, although their paths do not name that user.
 func TestAuditFindsTheModerationOfAUser(t *testing.T) {
 	s, b, ann, mallory := twoUsersWithHistory(t, "mallory")
 	group := fmt.Sprint(ann.Call(201, "POST /groups", `{"members":["mallory"]}`, "Idempotency-Key: "+harness.NewID())["group"])

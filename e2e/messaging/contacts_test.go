@@ -60,7 +60,8 @@ func TestContactsAndStatusSurviveACrash(t *testing.T) {
 	one.ExpectStatus(429, "POST /v1/contacts/lookup", carol, harness.LookupBody(1000, 1001))
 }
 
-// A watcher follows the list at once, and the next owner of a contact's name sees nothing.
+// A change of the contact list changes at once what a watcher sees. A new account with a deleted contact's name sees no
+// presence.
 func TestContactListDecidesPresence(t *testing.T) {
 	t.Parallel()
 	s := harness.StartServer(t, "--shards", "4")
@@ -88,7 +89,8 @@ func TestContactListDecidesPresence(t *testing.T) {
 	watcher.ExpectPresence(true)
 }
 
-// Beyond the daily limit, keys show nothing about strangers, and stay available for everyone else.
+// Once the daily lookup limit is reached, key requests reveal nothing about strangers. The keys of all other users stay
+// available.
 func TestKeysOfStrangersCountAsLookups(t *testing.T) {
 	t.Parallel()
 	s := harness.StartServer(t, "--shards", "4", "--rate-requests", "100000/100000")
@@ -140,8 +142,8 @@ func skipNearMidnight(t *testing.T) {
 	}
 }
 
-// A call that protects against a user must not succeed without effect because of an id's case.
-// Nor may it fail, because released programs expect it to succeed.
+// A call that protects against a user, such as a block, must take effect even if the id has the wrong letter case. The
+// call must not fail either, because released programs expect it to succeed.
 func TestOtherCaseNamesTheSameUser(t *testing.T) {
 	t.Parallel()
 	s := harness.StartServer(t, "--shards", "4")

@@ -107,7 +107,7 @@ func TestDevicesComeAndGo(t *testing.T) {
 	}
 }
 
-// The queue for password checks takes 16 from one client, but the operator has no limit.
+// The queue for password checks accepts 16 requests from one client, but this limit does not apply to the operator.
 func TestBulkTakesManyPasswords(t *testing.T) {
 	t.Parallel()
 	s := harness.StartServer(t)
@@ -122,8 +122,8 @@ func TestBulkTakesManyPasswords(t *testing.T) {
 	}
 }
 
-// Bob loses his phone, logs in on a new one and unlinks the old one. Monday's messages must reach the
-// new phone, also if the login has the ignored field backlog.
+// Bob loses his phone, logs in on a new one and unlinks the old one. The messages that were queued for the old phone
+// must reach the new one, even if the login sets the field backlog, which the server ignores.
 func TestNewPhoneGetsWhatWaitedForTheLostOne(t *testing.T) {
 	t.Parallel()
 	s := harness.StartServer(t)

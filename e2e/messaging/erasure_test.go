@@ -26,8 +26,8 @@ func TestErasure(t *testing.T) {
 	p.WantKept()
 }
 
-// Two nodes erase although the third is down. It erases too once it has caught up, which
-// takes a snapshot because their logs are gone.
+// Two nodes erase although the third is down. The third erases too once it has caught up. It needs a Raft snapshot for
+// that, because the others have deleted their logs.
 func TestErasureWithADeadFollower(t *testing.T) {
 	t.Parallel()
 	c := harness.StartCluster(t, 3, "--shards", "2", "--checkpoint-every", "50ms")

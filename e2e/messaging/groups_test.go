@@ -119,7 +119,7 @@ func readsOnlyWhileAMember(_ *testing.T, c groupCast) {
 	c.bob.Write(`{"ref":2,"send":%s}`, harness.GroupMessage(id, "no"))
 	c.bob.Await("error permission_denied")
 
-	// Adding them again ends the wait for anything that they should not get.
+	// Adding them again gives each a final event. Any entry that they should not get would arrive before that event.
 	c.alice.Do("PUT"+path+"/members/bob", "", nil)
 	c.alice.Do("PUT"+path+"/members/carol", "", nil)
 	c.bob.Expect(id, "3 alice added bob", "4 alice added carol", "5 alice: during", "6 alice removed carol", "7 bob removed bob", "9 alice added bob", "10 alice added carol")
@@ -171,7 +171,8 @@ func addingTwice(_ *testing.T, c groupCast) {
 	c.bob.Gets(path+"/members", `[{"role":"OWNER","user":"alice"},{"role":"MEMBER","user":"bob"},{"role":"ADMIN","user":"carol"}]`)
 }
 
-// Two admins add the same user and rename the group at once. The log decides, once.
+// Two admins add the same user and rename the group at the same time. The group's log orders the calls, and the user is
+// added once.
 func adminsRace(t *testing.T, c groupCast) {
 	watcher := c.alice.ByWebSocket()
 	for range 5 {
@@ -345,7 +346,8 @@ func pollAndAck(d *harness.GroupDevice, frames int) error {
 	return d.REST.Ack(d.T.Context(), after)
 }
 
-// Bob unlinks a device while Alice has sends queued. None is accepted until she repeats the first.
+// Bob unlinks a device, which changes the group's epoch while Alice has sends queued. None of her sends is accepted
+// until she repeats the first with the new epoch.
 func TestGroupEpochKeepsTheOrder(t *testing.T) {
 	t.Parallel()
 	s := harness.StartServer(t)

@@ -15,7 +15,7 @@ import (
 
 const keyForOla = `"kind":"CONTROL","push":"NONE","payload":"4u4E","payloads":[{"user":"ola","device":1,"payload":"4u4C"}]`
 
-// getsKey sends a key by REST and by WebSocket. Ola must get both, with the mark.
+// getsKey sends a key by REST and by WebSocket. Ola must get both messages, marked with the mention *key.
 func getsKey(r harness.KeyReader, from string) {
 	r.T.Helper()
 	r.Writes("", from, "ola", keyForOla)
@@ -29,7 +29,8 @@ func getsKey(r harness.KeyReader, from string) {
 	}
 }
 
-// Nothing may hold back a key, so the hook is not asked. The mark keeps apps from showing a text that is hidden in one.
+// Nothing may block a key message, so the before-send hook is not called. The server marks the message as a key, so
+// that apps do not show a text that is disguised as one.
 func TestKeysPassTheHookWithAMark(t *testing.T) {
 	t.Parallel()
 	hook := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the hook was asked") }))
@@ -37,7 +38,7 @@ func TestKeysPassTheHookWithAMark(t *testing.T) {
 	getsKey(harness.NewKeyReader(t, "--before-send-url", hook.URL, "--webhook-secret-file", harness.EventSecretFile(t)), "ann")
 }
 
-// A group's key can follow its message, and the reader may have left by then.
+// The key for a group message can arrive after the message, when the reader may already have left the group.
 func TestKeysOutlastTheirGroup(t *testing.T) {
 	t.Parallel()
 	r := harness.NewKeyReader(t, "--users-cannot", "start-chats,look-up")

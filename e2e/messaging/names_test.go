@@ -108,8 +108,8 @@ func TestNextOwnerIsAStranger(t *testing.T) {
 	blocks("[alice]")
 }
 
-// Any node of a cluster lists and changes all users, and twins that race through different
-// nodes have one winner.
+// Any node of a cluster can list and change all users. If different nodes concurrently register ids that differ only in
+// case, exactly one succeeds.
 func TestOperatorHelpsUsers(t *testing.T) {
 	t.Parallel()
 	c := harness.StartCluster(t, 3, manyLogins...)
@@ -195,7 +195,7 @@ func TestOperatorHelpsUsers(t *testing.T) {
 	b.CtlFails("no such user", "user", "show", "Marta")
 }
 
-// An issuer's ids are exact, and its tokens do not get a banned user back in.
+// User ids from an issuer are case-sensitive, and the issuer's tokens do not let a banned user back in.
 func TestBanWithAnIssuer(t *testing.T) {
 	t.Parallel()
 	k := harness.NewIssuerKey(t, "one")

@@ -80,7 +80,7 @@ func postForID(b harness.Backend, to, payload string, fields ...string) string {
 	return fmt.Sprint(postByBackend(b, 200, to, payload, fields...)["id"])
 }
 
-// awaitCount waits until the answer to a GET has a text so many times.
+// awaitCount waits until the text occurs exactly want times in the response to a GET.
 func awaitCount(b harness.Backend, path, text string, want int) {
 	b.T.Helper()
 	harness.Eventually(b.T, fmt.Sprintf("%s has %d of %s", path, want, text), func() error {
@@ -91,7 +91,7 @@ func awaitCount(b harness.Backend, path, text string, want int) {
 	})
 }
 
-// ackUntil acks the mailbox until that has had a text so many times, and returns all that it had.
+// ackUntil reads and acks the mailbox until the text has occurred want times, and returns all that it has read.
 func ackUntil(b harness.Backend, text string, want int) (all string) {
 	b.T.Helper()
 	harness.Eventually(b.T, fmt.Sprintf("%d of %s arrive", want, text), func() error {
@@ -131,7 +131,7 @@ func (s *shop) changes() {
 		postByBackend(buyer, 400, to, paid, "kind", "CUSTOM", "replyTo", card)
 		postByBackend(buyer, 200, to, `{"move":"e4"}`, "kind", "CONTROL", "replyTo", card)
 
-		// A change outlasts a ttl that its target does not have.
+		// The ttl of an edit or a deletion is ignored if the target message has no ttl.
 		postByBackend(s.Backend, 200, to, paid, "kind", "CONTROL", "replyTo", card, "from", "buyer", "ttl", "0.5s")
 		postByBackend(buyer, 200, to, deletion, "kind", "CONTROL", "replyTo", gone, "ttl", "0.5s")
 		postByBackend(buyer, 200, to, "brief", "ttl", "0.6s")
@@ -209,7 +209,8 @@ func (s *shop) purge(user string) map[string]any {
 	return s.Call(200, "GET /users/"+user+"/purge", "")
 }
 
-// purgeAmongHonest has a member who has acked the spam, one who has only fetched it, and one who was away.
+// purgeAmongHonest purges a spammer's messages from among other messages. One member has acked the spam, one has only
+// fetched it, and one was offline.
 func (s *shop) purgeAmongHonest() {
 	const honest = 150
 	author, acker, fetcher, absent, spammer := s.device("author"), s.device("acker"), s.device("fetcher"), s.device("absent"), s.device("spammer")

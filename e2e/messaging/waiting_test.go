@@ -50,7 +50,7 @@ func TestPollIsWokenAtOnce(t *testing.T) {
 	}
 }
 
-// residentMemory memory of the server, in bytes.
+// residentMemory returns the server's resident memory, in bytes.
 func residentMemory(s *harness.Server) int {
 	s.T.Helper()
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", s.Process.Process.Pid))

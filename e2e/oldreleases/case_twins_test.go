@@ -8,8 +8,8 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/harness"
 )
 
-// Accounts of the first release keep working, twins included. After the upgrade they
-// reserve their names, and a login finds an account in any case.
+// Accounts of the first release keep working, including twins: accounts whose ids differ only in case. After the
+// upgrade, no new twin of an account can register, and a login accepts an id in any letter case.
 func TestCaseTwins(t *testing.T) {
 	t.Parallel()
 	s := harness.NewServer(t, "--rate-login", "100000/100000", "--fruitless-per-address", "1000000", "--shards", "8") // as the first release names them

@@ -16,7 +16,7 @@ func TestOlderSDKEncrypts(t *testing.T) {
 	s := harness.StartServer(t)
 	for _, user := range []string{"olga", "nina", "otto", "nick"} {
 		harness.Register(t, s, user, "correct horse")
-		// Members of a group need none of the day's lookups.
+		// Use up the daily lookup limit. Members of a group must not need lookups to reach each other.
 		token := harness.LinkDevice(t, s, user, "correct horse")
 		s.ExpectStatus(200, "POST /v1/contacts/lookup", token, harness.LookupBody(0, 1000))
 		s.ExpectStatus(204, "DELETE /v1/devices/1", token, "")
@@ -44,7 +44,8 @@ func TestOlderSDKEncrypts(t *testing.T) {
 	}
 	everywhere("first")
 
-	// A group's deletion has a field of its own. Its sender stops, so that no repair can help.
+	// The deletion of a group message uses a separate field. The sender is stopped while the reader decrypts, so that
+	// no repair can hide a failure.
 	for _, pair := range [][2]*harness.Talker{{olga, nina}, {nina, olga}} {
 		d, reader := pair[0], pair[1]
 		reader.Stop()
@@ -61,7 +62,7 @@ func TestOlderSDKEncrypts(t *testing.T) {
 		everywhere("after-a-restart-of-" + d.User)
 	}
 
-	// A restored device has lost steps of the ratchet, so it must ask the other for the next message.
+	// A restored device has lost steps of the ratchet, so it must ask its peer to resend the next message.
 	for _, pair := range [][2]*harness.Talker{{olga, nina}, {nina, olga}} {
 		d, other := pair[0], pair[1]
 		restore := d.BackUp()
@@ -74,7 +75,7 @@ func TestOlderSDKEncrypts(t *testing.T) {
 		everywhere("after-a-restore-of-" + d.User)
 	}
 
-	// Each version adds a member of the other.
+	// Each SDK version adds a member who runs the other version.
 	olga.Do("add", group, "nick")
 	nina.Do("add", group, "otto")
 	members = []*harness.Talker{nina, olga, otto, nick}

@@ -10,8 +10,8 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/harness"
 )
 
-// The outdated SDK still reads, but each of its sends ends with "update the app", with or without rules. An
-// updated app sends at once from the same store, before it has replaced its keys.
+// The outdated SDK can still read, but each of its sends fails with "update the app", with or without operator rules.
+// An updated app can send at once from the same store, before it has replaced its keys.
 func TestOutdatedSDKIsRefused(t *testing.T) {
 	t.Parallel()
 	outdated, current := harness.OutdatedSDK.Program(t, "talker"), harness.CurrentProgram(t, "talker")
@@ -40,7 +40,8 @@ func TestOutdatedSDKIsRefused(t *testing.T) {
 	}
 }
 
-// The manual lets another implementation of the SDKs' suite publish no version. Only the outdated SDK's keys are refused.
+// The manual allows a third-party implementation of the SDKs' cipher suite to publish keys without a version. The
+// server must refuse only the keys of the outdated SDK.
 func TestOnlyOutdatedKeysAreRefused(t *testing.T) {
 	t.Parallel()
 	r := harness.NewKeyReader(t)

@@ -11,7 +11,8 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/harness"
 )
 
-// A cluster from before the keys of nodes is protected once it is upgraded, also against a node that it had removed before.
+// Release 0.3 does not record each node's key. Once upgraded, its cluster refuses a removed data node, even one that
+// was removed before the upgrade.
 func TestUpgradedClusterShutsOutARemovedDataNode(t *testing.T) {
 	t.Parallel()
 	old := harness.Running(harness.Release("0.3").Server(t))

@@ -11,7 +11,8 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/traffic"
 )
 
-// The same holds for a cluster that runs the last release, and was never finalized after release 0.5.
+// A rolling upgrade and its rollback also work for a cluster that runs the last release, but was never finalized after
+// release 0.5.
 func TestUpgradeFromLastReleaseBelowItsLevel(t *testing.T) {
 	u := traffic.StartUpgrade(t, "0.5")
 	stop := u.Action()
@@ -36,8 +37,8 @@ func TestUpgradeFromEarlierReleases(t *testing.T) {
 	}
 }
 
-// An operator upgrades one node of an older cluster, as `apt upgrade` does. That node says what it waits
-// for, the others go on, and the cluster rises once the operator has done as told.
+// An operator upgrades one node of an older cluster, as `apt upgrade` does. That node reports what it is waiting for,
+// and the others keep serving. The feature level rises once the operator has upgraded all nodes.
 func TestUpgradedNodeWaitsForOlderOnes(t *testing.T) {
 	t.Parallel()
 	c := &harness.Cluster{T: t, Begin: harness.Running(harness.Release("0.5").Server(t))}

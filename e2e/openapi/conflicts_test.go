@@ -11,7 +11,7 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/harness"
 )
 
-// conflicts brings about the answers 409 that need a reached limit, or a server without history.
+// conflicts provokes the 409 responses that occur only when a limit is reached, or on a server without history.
 func (w *walk) conflicts(t *testing.T) {
 	const devices, contacts, mutes, statuses = 10, 4096, 4096, 32
 	defer func(was *harness.Server) { w.Server = was }(w.Server)

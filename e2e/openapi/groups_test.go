@@ -72,7 +72,7 @@ func (w *walk) groups(t *testing.T) {
 	w.Ask(t, 204, "DELETE"+group, w.alice, "")
 	listed(w.bob, `"deleted"`)
 
-	// A key keeps naming its group after the creator has left it, and after its deletion.
+	// An Idempotency-Key still refers to its group after the creator has left, and after the group is deleted.
 	const key, body = "Idempotency-Key: twice", `{"members":["bob"]}`
 	group = fmt.Sprint(" /v1/groups/", w.Ask(t, 201, "POST /v1/groups", w.alice, body, key)["group"])
 	w.Ask(t, 204, "DELETE"+group+"/members/alice", w.alice, "")

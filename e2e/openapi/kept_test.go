@@ -11,7 +11,7 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/harness"
 )
 
-// kept walks what the backend, authors and readers get of the messages that outlast a membership, and what moderators get.
+// kept tests the messages that outlast a membership: what the backend, authors, readers and moderators can get of them.
 func (w *walk) kept(t *testing.T) {
 	defer func(was *harness.Server) { w.Server = was }(w.Server)
 	for _, history := range []string{"forever", "off"} {
@@ -50,7 +50,8 @@ func (r ruled) exported(user string, want ...string) {
 	}
 }
 
-// leave returns once the user's own actor knows. A user leaves only once.
+// leave removes the user from the group, and waits until the user's own actor has the removal. Call it at most once per
+// user.
 func (r ruled) leave(user, group string) {
 	r.T.Helper()
 	r.May(user, "DELETE "+group+"/members/"+user, "")
@@ -73,7 +74,8 @@ func (r ruled) formerAuthors() {
 	r.May("backend", "PUT /server"+group+"/members/dan", "")
 	r.say("dan", group, "by dan")
 
-	// Only an author has a name, and only for those who can read the message.
+	// A former member's profile is visible only if that member wrote a message, and only to users who can read the
+	// message.
 	if got := fmt.Sprint(r.May("ann", "GET /users/ben", "")); got != "map[name:Ben user:ben]" {
 		r.T.Errorf("the profile of a former member is %s", got)
 	}
@@ -92,7 +94,7 @@ func (r ruled) formerAuthors() {
 	r.May("backend", "PUT /server"+group+"/members/ann", "")
 	r.exported("ann", "by ann")
 
-	// No member can read the beginning any more.
+	// The backend can read the oldest messages, although no member can any more.
 	page := r.May("backend", "GET /server"+group+"/history?limit=3", "")
 	r.has(r.May("backend", fmt.Sprint("GET /server", group, "/history?before=", page["before"]), ""), first)
 	r.has(r.May("backend", "GET /server"+group+"/history", ""), "pastVisible:true")
@@ -134,7 +136,8 @@ func (r ruled) quotes() {
 		body := fmt.Sprintf(`{"user":"eve","conversation":%q,"messages":[{"id":%q,"payload":"aGk="},{"id":%[2]q,"payload":"ZGll"},{"id":%q}]}`, conversation, id, harness.NewID())
 		report := r.May("ann", "POST /reports", body)
 
-		// Neither the verdicts nor a retry depend on the message any more.
+		// After the message is deleted, the report still shows whether its quotes matched, and a retry of the report
+		// still succeeds.
 		r.May("eve", "DELETE /conversations/"+strings.TrimPrefix(to, "/groups/")+"/messages/"+id, "")
 		r.has(r.May("ann", "POST /reports", body), fmt.Sprint(report))
 		r.has(r.May("backend", "GET /server/reports?limit=1", ""), "matches:true payload:aGk=] map[id:"+id+" kind:TEXT matches:false")

@@ -136,7 +136,7 @@ func (f *fuzz) addMediaPools() {
 		"serverDownloadMedia.id", "serverDeleteMedia.id", "serverCreateMediaLink.id", "serverRenewMedia.id", "serverFindMedia.after"} {
 		f.pools[key] = ids
 	}
-	// HTTP would trim the white space of a drawn header.
+	// These headers get fixed values, because HTTP would trim the white space of a randomly generated value.
 	f.pools["!Range"] = []string{"bytes=0-1", "bytes=-2", "bytes=99-"}
 	f.pools["!If-Match"], f.pools["!If-None-Match"], f.pools["!If-Range"] = []string{"*", `"0"`}, []string{`"0"`}, []string{`"0"`}
 	f.pools["!Upload-Metadata"] = []string{"type aW1hZ2U=,name YQ==", "other"}

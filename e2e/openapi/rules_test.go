@@ -87,7 +87,7 @@ func (r ruled) startChats() {
 	r.has(r.May("ben", "GET /statuses", ""), "user:ann")
 	r.cannotReach("start_chats", "ben", "ann")
 
-	// Ben can answer a call. Checks keep the order of signals and of sends.
+	// Ben can answer a call. The permission checks do not reorder signals or sends.
 	ann, ben := r.Server.Listener(r.Tokens["ann"]), r.Server.Listener(r.Tokens["ben"])
 	ben.Expect("drained")
 	const texts = "abcdefgh"
@@ -138,7 +138,7 @@ func (r ruled) groupKeys() {
 	dan.Expect("sent")
 	r.Writes("start_chats", "dan", "eve", fmt.Sprintf(`"kind":"CONTROL","payload":%q`, base64.StdEncoding.EncodeToString([]byte(`{"timer":{}}`))))
 
-	// Neither a key nor its removal opens a chat.
+	// Neither a key message nor its deletion lets the recipient start a chat.
 	r.May("eve", "POST /messages/ack", fmt.Sprintf(`{"seq":%q}`, r.May("eve", "GET /messages", "")["next"]))
 	r.May("dan", fmt.Sprint("DELETE /conversations/eve/messages/", key["id"]), "")
 	r.cannotReach("start_chats", "eve", "dan")

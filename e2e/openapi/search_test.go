@@ -28,7 +28,7 @@ func searchMessages(c harness.MediaClient, query string) (ids []string) {
 	return ids
 }
 
-// searchAndExport walks both. Neither may show what the caller's pages do not.
+// searchAndExport tests search and export. Neither may show a message that the caller's history pages omit.
 func (w *walk) searchAndExport(t *testing.T) {
 	w.Ask(t, 409, "GET /v1/search?q=a", w.alice, "")
 	if len(w.Server.MediaClient(w.alice).Export("/v1/export")["profile.jsonl"]) == 0 {

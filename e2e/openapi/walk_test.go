@@ -18,9 +18,8 @@ import (
 	"github.com/rookery-im/rookery/e2e/openapitest"
 )
 
-// Every call of docs/openapi.yaml, and every answer that it lists: each is
-// brought about, and each is as the document says. An answer that cannot be
-// brought about has no place in the document.
+// The test provokes every response that docs/openapi.yaml lists for every call, and checks each against the document. A
+// response that cannot be provoked does not belong in the document.
 func TestOpenAPIWalk(t *testing.T) {
 	w := &walk{Caller: harness.NewCaller(t, nil)}
 	w.Server = startWalkServer(t)
@@ -125,8 +124,7 @@ func (w *walk) answers(t *testing.T) {
 	w.Ask(t, 101, "GET /v1/ws", "", "", append(harness.HandshakeHeaders[:len(harness.HandshakeHeaders):len(harness.HandshakeHeaders)], "Sec-WebSocket-Protocol: mqtt, rookery.v1.protobuf")...)
 }
 
-// refusals: what each call says to a request that is wrong in itself, or for
-// somebody else.
+// refusals checks each call's response to a request that is invalid, or that acts for another user.
 func (w *walk) refusals(t *testing.T) {
 	for _, c := range []struct {
 		status            int
@@ -186,7 +184,7 @@ func (w *walk) refusals(t *testing.T) {
 	}
 }
 
-// line is a request line of the call, with somebody's own path.
+// line returns the call's method and path, with sample values for the path parameters.
 func (w *walk) line(c *openapitest.Call) string {
 	id := "alice"
 	if strings.HasPrefix(c.Path, "/v1/devices/") {
@@ -195,7 +193,7 @@ func (w *walk) line(c *openapitest.Call) string {
 	return c.Method + " " + strings.NewReplacer("{id}", id, "{user}", "mallory", "{conversation}", "mallory", "{group}", "g_x", "{code}", "x", "{key}", "x", "{message}", harness.NewID(), "{device}", "77", "{upload}", "x").Replace(c.Path)
 }
 
-// full: devices, blocks and a mailbox up to their bounds.
+// full fills the devices, the blocks and a mailbox up to their limits.
 func (w *walk) full(t *testing.T) {
 	defer func(was *harness.Server) { w.Server = was }(w.Server)
 	w.Server = startWalkServer(t)
@@ -226,7 +224,7 @@ func (w *walk) full(t *testing.T) {
 	}
 }
 
-// elsewhere: paths and methods that are none of the document's.
+// elsewhere requests paths and methods that the document does not list.
 func (w *walk) elsewhere(t *testing.T) {
 	for _, path := range []string{"/app", "/v1", "/v1/", "/v1/users", "/v1/users/", "/v1/users/alice/blocks/", "/v2/users", "/v1/messages/ack/", "/metrics", "/debug/pprof/"} {
 		if path != "/v1/users" {
@@ -246,7 +244,7 @@ func (w *walk) elsewhere(t *testing.T) {
 	}
 }
 
-// strangers: 401 wherever a token is wanted.
+// strangers provokes 401 from every call that needs a token.
 func (w *walk) strangers(t *testing.T) {
 	for _, c := range w.Witness.Spec.Calls {
 		if c.Op.Responses.Status(401) == nil || c.Name == "login" {
@@ -258,10 +256,9 @@ func (w *walk) strangers(t *testing.T) {
 	}
 }
 
-// often: 429 for a device, for an address that logs in, and for one that
-// connects and says nothing.
+// often provokes 429 from the rate limits of a device, and from the limit on an address's unauthenticated connections.
 func (w *walk) often(t *testing.T) {
-	// On a busy machine, this client cannot exceed the default rate.
+	// The rate limit is low, because on a busy machine this client is too slow to exceed the default.
 	w.Server = harness.StartServer(t, "--rate-requests", "0.001/1", "--failures-per-address", "1000000")
 	token := w.Server.People(1, "alice")["alice/1"]
 	client := w.Client()
@@ -279,7 +276,8 @@ func (w *walk) often(t *testing.T) {
 			w.Ask(t, 423, w.line(c), token, "", harness.TusVersion)
 		}
 	}
-	// Of several that compete for the only place, one gets it each second, and the rest give up.
+	// Eight handshakes compete for the only slot for an unauthenticated connection. One gets the slot each second, and
+	// the rest time out.
 	w.Server = harness.StartServer(t, "--unauthenticated-per-address", "1")
 	var competing sync.WaitGroup
 	for range 8 {
@@ -300,8 +298,8 @@ type keptOpen struct{ net.Conn }
 
 func (c keptOpen) Close() error { return c.SetReadDeadline(time.Now()) }
 
-// crowded: 503 where as many requests are being served as may. The one place
-// is held by logins, which take their time over the password.
+// crowded provokes 503 from the limit on concurrent requests. Logins occupy the only slot, because checking a password
+// is slow.
 func (w *walk) crowded(t *testing.T) {
 	w.Server = startWalkServer(t, "--concurrent-requests", "1")
 	w.Register(t, "alice")
@@ -339,7 +337,7 @@ func (w *walk) crowded(t *testing.T) {
 	w.Ask(t, 200, "GET /readyz", "", "")
 }
 
-// draining: the probes and a new WebSocket hear that the node takes no clients.
+// draining checks that the probes and a new WebSocket report that the node accepts no clients.
 func (w *walk) draining(t *testing.T) {
 	w.Server = startWalkServer(t)
 	client := w.Client()
@@ -355,7 +353,7 @@ func (w *walk) draining(t *testing.T) {
 	}
 }
 
-// closed: nobody may register, and few may try; anybody may log in too often.
+// closed provokes 403 from closed registration, and 429 from the rate limit on registrations and logins.
 func (w *walk) closed(t *testing.T) {
 	w.Server = startWalkServer(t, "--registration", "closed")
 	w.Ask(t, 403, "POST /v1/users", "", `{"user":"alice","password":"long enough"}`)

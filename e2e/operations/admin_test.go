@@ -15,7 +15,8 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/harness"
 )
 
-// Only the probes and the page's files are open, and ctl can pass the lock.
+// With an admin token set, only the probes and the admin page's files are served without it. `rookery ctl` can present
+// the token.
 func TestAdminLock(t *testing.T) {
 	const token = "only-the-operator-knows"
 	tokenFile, address := filepath.Join(t.TempDir(), "token"), harness.FreeAddress(t)
@@ -68,7 +69,7 @@ func TestAdminLock(t *testing.T) {
 	}
 }
 
-// `status --check` follows an operator through a bad day.
+// `status --check` reports each of a series of faults.
 func TestStatusCheck(t *testing.T) {
 	c := harness.StartCluster(t, 3, "--shards", "16")
 	first, third := c.Nodes[0], c.Nodes[2]

@@ -11,7 +11,7 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/traffic"
 )
 
-// Nothing but a confirmed change deletes history. That one reaches the disk without any user's help.
+// Only a confirmed change of the setting deletes history. The deletion then reaches the disk even if no user is active.
 func TestOnlyAnOperatorShortensHistory(t *testing.T) {
 	t.Parallel()
 	s := harness.NewServerIn(t, t.TempDir(), "--shards", "2", "--hibernate-after", "10ms", "--erase-within", "1s")
@@ -54,7 +54,8 @@ func TestOnlyAnOperatorShortensHistory(t *testing.T) {
 	bob.ExpectKept("alice")
 }
 
-// The nodes' own history holds only as far as all data nodes agree. It outlasts their flags, with a warning.
+// A history flag on the nodes applies only up to the shortest value among the data nodes. The cluster keeps that value
+// after the flags are removed, and warns.
 func TestClusterKeepsOnlyTheHistoryOfAllDataNodes(t *testing.T) {
 	c := &harness.Cluster{T: t}
 	first := c.Add("--shards", "2")

@@ -39,7 +39,8 @@ func restartWithout(s *harness.Server, args []string) {
 	s.Restart()
 }
 
-// Nodes that have only the secrets do the first node's work. One without them does none of it less safely.
+// Nodes that are given only the secrets inherit the first node's hooks and backups. A node that lacks the secrets
+// refuses registrations, and makes no unencrypted backups.
 func TestJoinedNodesDoTheServicesWork(t *testing.T) {
 	t.Parallel()
 	receiver, backend, backups := harness.NewEventReceiver(t, 1000), refusingBackend(t), t.TempDir()
@@ -80,7 +81,7 @@ func TestJoinedNodesDoTheServicesWork(t *testing.T) {
 		t.Errorf("a node would make backups without the key:\n%s", status)
 	}
 
-	// The others keep what they have inherited, until the operator ends it.
+	// The other nodes keep the settings that they inherited from the first node, until the operator unsets them.
 	restartWithout(first, service)
 	first.AwaitStatus("no longer in any node's configuration")
 	second.ExpectSetting("registration", "webhook", "cluster")
@@ -128,7 +129,8 @@ func TestOneNodesSettingsStayThere(t *testing.T) {
 	}
 }
 
-// Only --yes ends a copied value. Without the filter, the bot's webhook would get everybody's messages.
+// Removing an inherited value needs --yes. Without the webhook-users filter, the bot's webhook would get all users'
+// messages.
 func TestARepeatedUnsetDoesNothingMore(t *testing.T) {
 	t.Parallel()
 	receiver := harness.NewEventReceiver(t, 1000)
@@ -152,7 +154,8 @@ func TestARepeatedUnsetDoesNothingMore(t *testing.T) {
 	first.Ctl("setting", "unset", "webhook-users")
 }
 
-// A stray time-to-live neither hides the question on a gateway, nor takes effect in a restore.
+// One node has a very short time-to-live by mistake. On a gateway, that flag must not suppress the confirmation for
+// lowering the limit. On a restored node, it must not take effect.
 func TestALimitFallsOnlyAfterAQuestion(t *testing.T) {
 	t.Parallel()
 	const stray = "--time-to-live=1ms"

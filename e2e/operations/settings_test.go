@@ -25,7 +25,7 @@ func startClosed(s *harness.Server) {
 	s.WaitReady()
 }
 
-// Sessions and actors that exist obey a change as soon as the command returns, on every loop.
+// Existing sessions and actors on every event loop apply a changed setting as soon as the command returns.
 func TestSettingsApplyAtOnce(t *testing.T) {
 	t.Parallel()
 	s := harness.StartServer(t, "--shards", "4", "--loops", "2", "--rate-login", "100/100")
@@ -200,7 +200,8 @@ func TestClusterSettingsReachEveryNode(t *testing.T) {
 	}
 }
 
-// An edit that a cluster setting hides, and months written as minutes, are named wherever the operator looks.
+// The status and the log warn about a flag that a cluster setting overrides, and about a duration such as 6m, which
+// means minutes and not months.
 func TestSettingsWarn(t *testing.T) {
 	t.Parallel()
 	s := harness.StartServer(t, "--shards", "1")

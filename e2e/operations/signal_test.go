@@ -40,8 +40,8 @@ func TestClosedLogPipe(t *testing.T) {
 	}
 }
 
-// SIGUSR1 and SIGUSR2 do nothing, and SIGHUP drains the node. Under systemd it then asks for a restart,
-// and its journal gets no tutorial.
+// SIGUSR1 and SIGUSR2 do nothing, and SIGHUP drains the node. Under systemd, the node then exits with a code that
+// requests a restart, and it prints no tutorial to the journal.
 func TestSignals(t *testing.T) {
 	t.Parallel()
 	if signal.Ignored(syscall.SIGHUP) {
@@ -81,7 +81,8 @@ func TestSignals(t *testing.T) {
 	}
 }
 
-// A node that could not start again ignores SIGHUP, and `rookery config` names the same fault.
+// A node ignores SIGHUP if its new configuration would keep it from starting again. `rookery config` reports the same
+// fault.
 func TestAReloadWithAFaultKeepsTheNode(t *testing.T) {
 	t.Parallel()
 	if signal.Ignored(syscall.SIGHUP) {
@@ -121,7 +122,8 @@ func TestAReloadWithAFaultKeepsTheNode(t *testing.T) {
 		harness.RunOffline(t, 2, fault, append([]string{"config", "--reload"}, s.Args[1:]...)...)
 	}
 
-	// The node judges another file too, and a reload only by its own.
+	// `rookery config` can check any file against the running node. With --reload, it accepts only the file that the
+	// node was started with.
 	harness.RunOffline(t, 2, "address already in use", slices.Concat([]string{"config"}, s.Args[1:], []string{"--config", fileWith(t, "metrics-listen: "+notFound.Listener.Addr().String())})...)
 	harness.RunOffline(t, 2, "was not started with", slices.Concat([]string{"config", "--reload"}, s.Args[1:], []string{"--config", fileWith(t, "zone: a")})...)
 	used := harness.StartServer(t, "--shards=1")

@@ -16,7 +16,7 @@ type network struct {
 	loss int
 	// streams has the directions on which packets are lost beneath TCP.
 	streams map[[2]int]*stream
-	// late: one in so many hears late that a process has ended; deaf: nobody hears.
+	// When a process ends, its peers notice with a delay at a chance of 1 in late. If deaf is set, no peer notices.
 	late int
 	deaf bool
 }

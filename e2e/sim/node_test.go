@@ -504,7 +504,8 @@ func (c cache) Scan(prefix, from []byte, fn func(key, value []byte) bool) error 
 // loader ends its reads after a delay, in any order.
 type loader struct{ *replica }
 
-// Busy implements host.Loader. It refuses sends, which a story of a sick node would blame on that node.
+// Busy implements host.Loader. A busy loader refuses sends, so it is never busy in the sick-node scenarios, which would
+// blame the refusals on the sick node.
 func (l loader) Busy() bool {
 	w := l.node.world
 	return !w.healed && w.theme != sickNode && w.chance(16)

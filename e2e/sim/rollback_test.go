@@ -71,7 +71,7 @@ func (r *rollback) run(beforeSnapshot func(*rollback)) {
 	}
 }
 
-// replaceBob gives the user id to a new account, after a start has raised the first account's seqs.
+// replaceBob gives Bob's user id to a new account, after a restart has raised the old account's seqs.
 func (r *rollback) replaceBob() {
 	r.after(30*second, func() {})
 	r.until(30*second, nil)

@@ -74,7 +74,7 @@ func TestClusterUpgrade(t *testing.T) {
 	}
 	restartAs(second, current, second.Stop, func() {})
 
-	// A gateway holds no data, and blocks the level all the same.
+	// A gateway of the last release stores no data, but still blocks the new feature level.
 	gateway := c.Add("--roles", "gateway")
 	first.CtlFails(fmt.Sprintf("node 4 (%s) %s", gateway.Flag("--peer"), tooOld), "upgrade", "finalize")
 	// A gateway of this version works beside it, and can be rolled back although it has no log.
@@ -129,7 +129,7 @@ func TestClusterUpgrade(t *testing.T) {
 	t.Logf("%d sent, %d delivered, %d connections", d.Count.Sents.Load(), d.Count.Delivers.Load(), d.Count.Welcomes.Load())
 }
 
-// skipWithoutNewLevel skips a test of finalize between a release and the first change that adds a feature level.
+// skipWithoutNewLevel skips a test of finalize if this binary has no feature level above the last release's.
 func skipWithoutNewLevel(t *testing.T) {
 	t.Helper()
 	s := harness.StartServer(t, "--shards", "1")

@@ -20,7 +20,8 @@ func NewKeyReader(t *testing.T, flags ...string) KeyReader {
 	return r
 }
 
-// Accounts is a server's backend and its users, with a device for each. Its calls name a user in place of a token.
+// Accounts is a server's backend and its users, each with one device. Its methods take a user's name in place of a
+// token.
 type Accounts struct {
 	*Caller
 	T      *testing.T

@@ -57,12 +57,12 @@ func (b Backend) AddUsers(users ...string) {
 	}
 }
 
-// Send uses the text as the Idempotency-Key.
+// Send sends a text in a user's name, and uses the text as the Idempotency-Key.
 func (b Backend) Send(want int, from, to, text string) map[string]any {
 	b.T.Helper()
 	body := fmt.Sprintf(`{"from":%q,"to":%s,"payload":%q}`, from, ConversationText(to), base64.StdEncoding.EncodeToString([]byte(text)))
 	return b.Call(want, "POST /messages", body, "Idempotency-Key: "+text)
 }
 
-// DirectMessages names the direct messages in a GroupDevice.
+// DirectMessages stands for the direct messages wherever a GroupDevice takes a group id.
 const DirectMessages = ""

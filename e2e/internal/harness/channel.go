@@ -120,7 +120,8 @@ func (r *ChannelReader) Expect(want ...string) {
 	})
 }
 
-// CreateChannel returns the id of a new channel, and its path after a space.
+// CreateChannel returns the id and the URL path of a new channel. The path starts with a space, so that a caller can
+// write "GET"+path.
 func (d *GroupDevice) CreateChannel(members ...string) (id, path string) {
 	d.T.Helper()
 	var out struct{ Group string }

@@ -95,8 +95,8 @@ func (c *Cluster) RestartAllAs(program string) {
 	}
 }
 
-// WithFolderOf prepares a node whose certificate comes from the CA in a removed node's tls folder. If
-// victim is set, which must be stopped, the node has its id and data.
+// WithFolderOf prepares a node whose certificate comes from the CA in a removed node's tls folder. If victim is not
+// nil, the new node gets the victim's id and data. The victim must be stopped.
 func WithFolderOf(t *testing.T, removed, seed, victim *Server) *Server {
 	t.Helper()
 	s := NewServer(t, "--gossip", FreeAddress(t), "--peer", FreeAddress(t), "--join", seed.Flag("--gossip"), "--shards=2")
@@ -116,7 +116,8 @@ func WithFolderOf(t *testing.T, removed, seed, victim *Server) *Server {
 // ExpectShutOut starts a node from WithFolderOf, which the members must refuse.
 func (s *Server) ExpectShutOut() {
 	s.T.Helper()
-	// With its victim's address it would stop by itself, as a clone does.
+	// The stored view has the victim's address. With that view, the node would detect that it is a clone, and stop by
+	// itself.
 	if err := os.RemoveAll(filepath.Join(s.Flag("--data"), "view")); err != nil {
 		s.T.Fatal(err)
 	}

@@ -47,7 +47,7 @@ func (d CursorDevice) MoveTo(s *Server) {
 	d.ByWebSocket()
 }
 
-// Tell sends by WebSocket, and returns the order.
+// Tell sends a text by WebSocket, and returns the message's order number.
 func (d CursorDevice) Tell(to, text string) (order uint64) {
 	d.T.Helper()
 	before := len(d.Told())

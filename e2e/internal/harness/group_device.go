@@ -91,7 +91,7 @@ func (d *GroupDevice) ByPolling() *GroupDevice {
 	direct := d.server.Client(d.REST.Token)
 	d.Listen(func(ctx context.Context) error {
 		for after := uint64(0); ; {
-			// Longer than WaitTimeout, so that only a wake-up can end it in time.
+			// The poll waits longer than WaitTimeout, so the test passes only if a new entry wakes the poll.
 			page, err := direct.Poll(ctx, after, "60s")
 			if err != nil {
 				return err
@@ -253,7 +253,8 @@ func (d *GroupDevice) Refused(code, call, body string) {
 	}
 }
 
-// Create returns the id of a new group, and its path after a space.
+// Create returns the id and the URL path of a new group. The path starts with a space, so that a caller can write
+// "GET"+path.
 func (d *GroupDevice) Create(members ...string) (id, path string) {
 	d.T.Helper()
 	var out struct{ Group string }
@@ -292,7 +293,7 @@ func (d *GroupDevice) History(group string, want ...string) {
 	}
 }
 
-// Gets waits until a GET returns a body that, with sorted keys, holds the text.
+// Gets waits until the body of a GET contains the text. The body's JSON keys are sorted before the comparison.
 func (d *GroupDevice) Gets(path, want string) {
 	d.T.Helper()
 	Eventually(d.T, "GET"+path+" has "+want, func() error {

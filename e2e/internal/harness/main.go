@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// Torture selects the long runs. Main hides the variable from nodes, because release 0.1 refuses it.
+// Torture selects the long runs. Main hides ROOKERY_TORTURE from nodes, because release 0.1 refuses that variable.
 var Torture = os.Getenv("ROOKERY_TORTURE") == "1"
 
 // Main builds the binary and runs a subject's tests. Every subject calls it from TestMain.
@@ -37,8 +37,9 @@ func Main(m *testing.M) {
 // server's source. Go caches a result only if the test binary has logged which files it read.
 func disableResultCache() error { return flag.Set("test.testlogfile", "") }
 
-// prepareNodes sets the environment that nodes inherit. They get one loop on any machine, unless a test or
-// ROOKERY_LOOPS asks for more: many tests look into log/ and store/, and old releases have no setting for loops.
+// prepareNodes sets the environment that nodes inherit. Nodes get one event loop on any machine, unless a test or
+// ROOKERY_LOOPS asks for more. Many tests read log/ and store/, which assumes one loop, and old releases have no
+// setting for loops.
 func prepareNodes() error {
 	return errors.Join(os.Setenv("GOMAXPROCS", "2"), os.Unsetenv("ROOKERY_TORTURE"))
 }

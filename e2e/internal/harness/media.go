@@ -36,7 +36,7 @@ func MultipartForm(fields ...string) (contentType, body string) {
 	return "Content-Type: " + w.FormDataContentType(), b.String()
 }
 
-// Say sends to a user or a group, and returns the message's id. Each of more is a JSON field.
+// Say sends to a user or a group, and returns the message's id. Each string in more is an extra JSON field.
 func (c MediaClient) Say(to, kind, payload string, more ...string) string {
 	c.T.Helper()
 	id, sort := NewID(), "user"

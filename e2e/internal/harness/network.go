@@ -159,7 +159,7 @@ func (w *Network) Live(s *Server, i int) {
 	})
 }
 
-// forward a connection to an address of a host's own loopback.
+// forward relays a connection to an address on host i's loopback.
 func (w *Network) forward(front net.Conn, i int, address string) {
 	defer front.Close()
 	back, err := w.Dial(i, address)

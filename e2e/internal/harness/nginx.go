@@ -12,8 +12,8 @@ import (
 	"testing"
 )
 
-// StartNginx runs the first configuration on a page of the docs at an address, in front of a
-// server. Only addresses and file names are replaced, and the directives in without are left out.
+// StartNginx runs nginx at an address, in front of a server, with the first configuration on a page of the docs. It
+// replaces only addresses and file names, and omits the directives given as the last arguments.
 func StartNginx(t *testing.T, s *Server, page, address string, without ...string) {
 	t.Helper()
 	program, _ := exec.LookPath("nginx")

@@ -4,7 +4,7 @@ package harness
 
 import "fmt"
 
-// KeysBody is an upload with an identity, a last-resort key and so many one-time keys.
+// KeysBody returns the body of a key upload, with an identity, a last-resort key and oneTime one-time keys.
 func KeysBody(oneTime int) string {
 	prekeys := []WirePrekey{{"curve", "last", []byte("last"), true}}
 	for i := range oneTime {

@@ -98,7 +98,8 @@ func Running(program string) func(*exec.Cmd) error {
 	}
 }
 
-// OutdatedSDK treats a user whose keys it cannot fetch as a user without keys, and sends plaintext.
+// OutdatedSDK is a release whose SDK sends plaintext if it cannot fetch the recipient's keys, as if the recipient had
+// none.
 const OutdatedSDK Release = "0.2"
 
 // OldestEncrypting has the oldest SDK whose encrypted sends the server accepts.

@@ -58,7 +58,7 @@ func NewServerIn(t *testing.T, data string, more ...string) *Server {
 			s.expectNoReadsOnLoops()
 			s.Kill()
 		}
-		// A node survives an actor's fault, so no other check may notice one.
+		// A node survives an actor's fault, so all other checks could miss the fault.
 		if _, line, found := strings.Cut(s.Logged(), "quarantined an actor"); found && !strings.Contains(t.Name(), "Quarantine") {
 			t.Errorf("the node has quarantined an actor: %.2000s", line)
 		}

@@ -25,7 +25,7 @@ func (s *Server) ExpectSetting(name, value, source string) {
 // ListedSetting is one row of the list of settings.
 type ListedSetting struct{ Name, Value, Source, Origin, Scope string }
 
-// ServiceSettings lists the settings of the service, without those of one node.
+// ServiceSettings lists the service-wide settings, and omits the per-node settings.
 func (s *Server) ServiceSettings() []ListedSetting {
 	s.T.Helper()
 	var list struct{ Settings []ListedSetting }

@@ -130,7 +130,8 @@ func (d *Talker) Do(words ...string) string {
 	return d.Await(d.results, fmt.Sprint(words))
 }
 
-// Reads requires that the next readable message is this one. A placeholder may come before a repair.
+// Reads requires that the next readable message has this text. A placeholder for an undecryptable message may come
+// first, until the message is repaired.
 func (d *Talker) Reads(text string) {
 	d.T.Helper()
 	line := d.Await(d.Messages, text)
@@ -151,7 +152,8 @@ func (d *Talker) Tells(to, text string, readers ...*Talker) {
 	}
 }
 
-// ReadsInAnyOrder is for messages of different conversations.
+// ReadsInAnyOrder requires that the next messages have these texts, in any order. Use it for messages of different
+// conversations.
 func (d *Talker) ReadsInAnyOrder(texts ...string) {
 	d.T.Helper()
 	missing := map[string]bool{}

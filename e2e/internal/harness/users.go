@@ -44,7 +44,7 @@ func (c *REST) SignUp(t *testing.T, user, invitation string) *REST {
 	return c
 }
 
-// LogIn links a device of bob, with more members for the request's body.
+// LogIn links a device of bob. The string more is appended to the JSON fields of the request.
 func (s *Server) LogIn(more string) (int, map[string]any) {
 	s.T.Helper()
 	return s.REST("POST /v1/devices", "", `{"user":"bob","password":"correct horse"`+more+`}`)
@@ -159,7 +159,8 @@ func Credentials(user, password string) string {
 	return fmt.Sprintf(`{"user":%q,"password":%q}`, user, password)
 }
 
-// ExpectLogin logs in as typed, which must find the account, and returns the token.
+// ExpectLogin logs in with a name as the user typed it, checks that the server finds the given account, and returns the
+// token.
 func (s *Server) ExpectLogin(typed, password, account string) string {
 	s.T.Helper()
 	out := s.ExpectStatus(201, "POST /v1/devices", "", Credentials(typed, password))

@@ -96,7 +96,8 @@ func (d *Director) CastListeners() {
 	}
 }
 
-// problem takes what a phone should never see; the first few say enough.
+// problem fails the test because a phone has seen something that it never should. Only the first 12 problems are
+// logged.
 func (d *Director) problem(format string, args ...any) {
 	if n := d.told.Add(1); n <= 12 {
 		d.T.Errorf(format, args...)
@@ -180,8 +181,8 @@ func (d *Director) Settle() {
 	look := time.NewTicker(300 * time.Millisecond)
 	defer look.Stop()
 	events := 0
-	// A phone at rest says nothing before it hears something, and hearing ends its
-	// rest: so what is complete with all at rest before and after stays complete.
+	// A phone at rest sends nothing until it receives something, and receiving ends its rest. So if all phones are at
+	// rest both before and after the check, a history that was complete stays complete.
 	for !d.atRest() || len(d.missing()) > 0 || !d.atRest() {
 		if n := len(d.Seen.Events()); n > events {
 			events = n
@@ -203,7 +204,7 @@ func (d *Director) atRest() bool {
 		!slices.ContainsFunc(d.REST, func(p *RESTPhone) bool { return !p.rested.Load() })
 }
 
-// broken returns the promises that are broken by now.
+// broken checks the new events, and returns the violations of guarantees so far.
 func (d *Director) broken() []error {
 	if d.Judged == nil {
 		d.Judged = history.NewChecker(d.Devices)
@@ -218,7 +219,8 @@ func (d *Director) broken() []error {
 	return faults
 }
 
-// missing returns those, and what is missing if all is at rest.
+// missing returns the violations of guarantees, including anything still undelivered. It assumes that all phones are at
+// rest.
 func (d *Director) missing() []error {
 	d.broken()
 	return d.Judged.CheckAtRest()
@@ -237,7 +239,7 @@ func (d *Director) JudgeAtRest() {
 	d.T.Logf("the checks so far:%v", d.Judged.Counts())
 }
 
-// sentence ends the test where there are faults, and leaves the history.
+// sentence ends the test if there are faults, and writes the event history to a file.
 func (d *Director) sentence(when string, faults []error) {
 	d.T.Helper()
 	if len(faults) == 0 {

@@ -108,7 +108,7 @@ func (o *GroupOwner) pause(ctx context.Context, most int) bool {
 	}
 }
 
-// ReportGroup fails a campaign in which the group proved nothing.
+// ReportGroup fails a campaign whose group had too little traffic to test anything.
 func (d *Director) ReportGroup() {
 	delivered, receipts := 0, 0
 	for _, e := range d.Seen.Events() {

@@ -111,7 +111,7 @@ func (c *claimer) attempt(ctx context.Context, node *harness.Server, as history.
 	}
 }
 
-// ReportClaims fails a campaign in which the key directory proved nothing.
+// ReportClaims fails a campaign in which no one-time prekey was claimed.
 func (d *Director) ReportClaims() {
 	uploads, claimed := 0, 0
 	for _, e := range d.Seen.Events() {

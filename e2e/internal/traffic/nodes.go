@@ -99,8 +99,8 @@ func (e *Everywhere) accepted(ctx context.Context, s *harness.Server) error {
 	return nil
 }
 
-// write sends the open messages on one connection and deletes each from open when it is accepted.
-// It returns when none is left or the connection ends.
+// write sends the messages in the map open on one connection, and deletes each from the map when it is accepted. It
+// returns when the map is empty or the connection ends.
 func (e *Everywhere) write(ctx context.Context, s *harness.Server, open map[string]string) error {
 	conn, _, err := websocket.Dial(ctx, s.WS(), &websocket.DialOptions{Subprotocols: []string{"rookery.v1.json"}})
 	if err != nil {
