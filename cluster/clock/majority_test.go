@@ -200,7 +200,8 @@ func TestWhoVotes(t *testing.T) {
 	}
 }
 
-// Two nodes can be on opposite sides of the majority's time, and each still use its own clock.
+// One node can be ahead of the majority's time and another behind it, both within Tolerance. Both nodes then use their
+// own clocks, so the skew must cover the difference between the two.
 func TestSkewCoversClocksThatAgree(t *testing.T) {
 	c := newNodes(t, -Tolerance, 0, Tolerance)
 	c.beat()

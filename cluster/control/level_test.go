@@ -70,7 +70,8 @@ func TestAdmissionChecksTheLevelAndDoesNotStoreIt(t *testing.T) {
 	}
 }
 
-// Release 0.8 supports the level of a cluster that is not finalized, but cannot work with this binary.
+// A node of release 0.8 cannot work with this binary. It must be refused even if it supports the cluster's active
+// feature level, as it does before the upgrade is finalized.
 func TestAdmissionBelowOldestPeer(t *testing.T) {
 	n := newNode(t, rows{})
 	n.lead()

@@ -21,7 +21,7 @@ const copySilences = 4
 
 var (
 	errRunning = errors.New("peer: another process of the calling node is still connected")
-	// errSelf wraps ErrUnknown, which RunsAt looks for.
+	// errSelf wraps ErrUnknown, because RunsAt recognises another process of the same node by that error.
 	errSelf = fmt.Errorf("%w: the caller has a copy of this node's data directory", ErrUnknown)
 )
 

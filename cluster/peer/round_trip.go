@@ -34,7 +34,7 @@ func (e *echo) value() int64 {
 // roundTripSamples is how many measurements a link keeps.
 const roundTripSamples = 4
 
-// noteEcho records a measurement. The link is locked.
+// noteEcho records a round-trip time. The caller holds the link's lock.
 func (k *link) noteEcho(echoed int64) {
 	if echoed == 0 {
 		return

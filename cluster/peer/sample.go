@@ -8,8 +8,8 @@ import (
 
 // Sample is the quality of the link to a peer.
 type Sample struct {
-	// RoundTrip is the lowest recent round-trip time, which includes the least time spent waiting for
-	// a CPU. It is 0 if unknown.
+	// RoundTrip is the lowest recent round-trip time, or 0 if unknown. The lowest time is the one least distorted by
+	// waiting for a CPU.
 	RoundTrip time.Duration
 	// Sent and Lost count the packets since the previous sample. TCP hides packet loss from the
 	// application, so the counts come from the kernel.
@@ -22,7 +22,7 @@ type packets struct {
 	sent, lost uint32
 }
 
-// Sample measures the link to a peer. It must have only one caller.
+// Sample measures the link to a peer. Each call resets the packet counts, so Sample must have only one caller.
 func (l *Links) Sample(node string) (s Sample) {
 	k := l.to(node)
 	if k == nil {

@@ -9,8 +9,8 @@ import (
 // BacklogPressure returns how short of disk space the cluster is, if webhook events are piling up
 // in any node's shards. Otherwise it returns DiskFine. replicas lists the nodes of each Raft group.
 //
-// A Raft group's disk level is the level of the majority of its replicas that has the most space.
-// So a single full disk causes no send to be refused, just like a single dead node.
+// A Raft group needs only a majority of its replicas. So the group's disk level is the worst level in the majority that
+// has the most free space. A single full disk, like a single dead node, thus causes no send to be refused.
 func (x *Router) BacklogPressure(own Load, replicas [][]uint16) (worst overload.DiskLevel) {
 	running := map[uint16]overload.DiskLevel{x.self: own.Disk}
 	backlog := own.EventBacklog

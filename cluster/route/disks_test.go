@@ -6,8 +6,8 @@ import (
 	"github.com/rookery-im/rookery/internal/domain/overload"
 )
 
-// Messages are refused only while events pile up, and only if a shard cannot form a majority
-// without a disk that is short of space.
+// Messages are refused only while webhook events pile up, and only if every possible majority of some shard includes a
+// node that is short of disk space.
 func TestBacklogPressure(t *testing.T) {
 	fine, low, critical := Load{}, Load{Disk: overload.DiskLow}, Load{Disk: overload.DiskCritical}
 	backlog := func(l Load) Load { l.EventBacklog = true; return l }

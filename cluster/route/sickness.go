@@ -16,21 +16,23 @@ import (
 //   - The node's links to most data nodes are faulty. Every node derives this from the heartbeats of both ends
 //     of each link, so the healthy nodes agree even if the sick node cannot receive or cannot send.
 //
-// A faulty link to a sick node gives the healthy end no handicap. For any other faulty link, both ends ask
-// other nodes to take over leadership. Each Raft group has a third replica, which both ends can still reach.
+// If one end of a faulty link is sick, the healthy end gets no handicap (see balance.Handicap). If neither end is sick,
+// both ends ask other nodes to take over leadership. A Raft group with replicas on both ends has a third replica, which
+// both ends can still reach.
 
 const (
 	// SlowSync and SlowCPUWait are the thresholds of a slow disk and of a lack of CPU time.
 	SlowSync    = 500 * time.Millisecond
 	SlowCPUWait = 40 * time.Millisecond
-	// slowFactor is the factor by which a slow node's wait must exceed the median of the other data nodes.
+	// A node is slow only if its disk or CPU wait is at least slowFactor times the median wait of the other data nodes.
 	slowFactor = 4
 )
 
 // Reading is how long a node typically waits for its disk or for a processor.
 type Reading struct {
 	Wait time.Duration
-	// Excused means that Wait is currently no evidence of a fault. Other nodes still compare their own waits with it.
+	// Excused means that a long Wait currently does not make this node count as slow. Wait is still reported, so that
+	// other nodes can compare their own waits with it.
 	Excused bool
 }
 
@@ -69,8 +71,9 @@ func (x *Router) checkHealth(load Load, sinceLast time.Duration) *wirepb.Links {
 	x.faultyLinks = nil
 	for _, peer := range peers {
 		l, f := x.links[peer], faults[x.self][peer]
-		// The links of a sick node fail and recover at different times. The healthy end must not be
-		// blamed for the first link to fail, or for the last link to recover.
+		// The links of a sick node fail and recover at different times. When only the first link has failed, or only
+		// the last has yet to recover, the node does not count as sick. The healthy end of that link must still get no
+		// handicap.
 		isFaultyWithHealthyPeer := f != nil && !x.isSick(peer)
 		isOwnFaultNow := isFaultyWithHealthyPeer && !f.GetRecovering() && !x.unsteadyForMost(peer, peers)
 		l.blamed = isOwnFaultNow || isFaultyWithHealthyPeer && l.blamed
@@ -203,7 +206,7 @@ func (h *health) isSick(number uint16) bool {
 	return sick
 }
 
-// Sick returns the sick nodes, sorted by number, and this node's faulty links that no sick node explains.
+// Sick returns the sick nodes, sorted by number. It also returns this node's faulty links where neither end is sick.
 func (x *Router) Sick() (nodes, links []Sickness) {
 	for _, number := range slices.Sorted(maps.Keys(x.sick)) {
 		nodes = append(nodes, x.sick[number])
@@ -211,8 +214,9 @@ func (x *Router) Sick() (nodes, links []Sickness) {
 	return nodes, x.faultyLinks
 }
 
-// Handicap returns the reasons why other nodes should lead instead of the given node. While this node is draining,
-// suspect nodes count as degraded, so that this node does not wait to transfer leadership to a suspect node.
+// Handicap returns the reasons why other nodes should lead instead of the given node. While the local node is draining,
+// a peer whose heartbeats are overdue counts as degraded, so that the drain does not wait for that peer to take over
+// leadership.
 func (x *Router) Handicap(number uint16) (h balance.Handicap) {
 	if x.directory.Draining(x.self) && x.directory.Suspect(number, x.cfg.Now()) {
 		h = balance.Degraded
@@ -230,8 +234,9 @@ func (x *Router) Handicap(number uint16) (h balance.Handicap) {
 	if n.links.GetHealth().GetSlow() != nil {
 		h |= balance.Slow
 	}
-	// A node of release 0.9 knows only the handicaps that nodes announce. If this node ranked the
-	// nodes differently, the 0.9 node would transfer leadership back.
+	// A node of release 0.9 does not derive sickness: it knows only the handicaps that each node announces for itself.
+	// So derived handicaps apply only if no healthy data node runs 0.9. Otherwise two nodes could rank the candidates
+	// differently, and pass leadership back and forth.
 	cutOff := x.unanimous && len(x.sick[number].Peers) > 0
 	if cutOff || n.links.GetBroken() {
 		h |= balance.BrokenLink

@@ -25,7 +25,8 @@ func losesTo(peers ...uint32) *wirepb.Links {
 	return report
 }
 
-// The simulation has no node of release 0.9, whose reports lack Health, and whose order of leaders must be kept.
+// This test includes nodes of release 0.9, which the simulation lacks. Their reports have no Health field, and newer
+// nodes must rank the candidates for leadership in the same order as a healthy 0.9 node.
 func TestWhoIsSick(t *testing.T) {
 	const cutOff = balance.BrokenLink | balance.SeveralLinks
 	old := &wirepb.Links{}

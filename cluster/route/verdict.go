@@ -29,7 +29,8 @@ type verdict struct {
 	well  time.Duration // time since the last symptom
 }
 
-// symptom records a symptom of a fault. If proves is set, it also records the fault's cause.
+// symptom records a symptom of a fault, which restarts the recovery time. proves means that there is enough evidence to
+// declare the fault; only then is the cause recorded.
 func (v *verdict) symptom(of Cause, proves bool) {
 	v.well = 0
 	if proves {
@@ -37,7 +38,8 @@ func (v *verdict) symptom(of Cause, proves bool) {
 	}
 }
 
-// pass adds time without a symptom, and reports whether all earlier symptoms are forgotten.
+// pass records that time has passed without a symptom. After TrustedAfter without symptoms, it clears the verdict and
+// returns true.
 func (v *verdict) pass(passed time.Duration) (forgotten bool) {
 	if v.well += passed; v.well < TrustedAfter {
 		return false

@@ -7,11 +7,12 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 )
 
-// Waiting describes a leader's proposal or read in flight.
+// Waiting describes the proposal or read that a leader has in flight.
 type Waiting struct {
 	// Batch identifies the proposal or read. It differs from the Batch of the leader's previous proposal or read.
 	Batch uint64
-	// ForDisk means that the leader is waiting for its own log. Otherwise the leader is waiting for the followers.
+	// ForDisk means that the leader is waiting for its own log to be synced to disk. Otherwise the leader is waiting
+	// for the followers.
 	ForDisk bool
 }
 

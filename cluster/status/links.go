@@ -28,8 +28,8 @@ func linksOf(reported []*controlpb.Link) (all []Link) {
 // sickKind is the prefix of the kind of every problem that describes a sick member.
 const sickKind = "sick-"
 
-// addSickness lists a member's sickness first, because the sickness may cause the member's other problems. Reports
-// from other members take precedence over the member's own, because healthy members agree with each other.
+// addSickness puts a member's sickness before the member's other problems, because the sickness may cause them. Reports
+// from other members take precedence over the member's own report, because healthy members agree with each other.
 func (m *Member) addSickness(v *control.View, reports Reports) {
 	var found *controlpb.SickMember
 	for _, witness := range v.Members {

@@ -68,7 +68,8 @@ type Member struct {
 	// Standby is the node's setting. It is absent if the node does not answer.
 	Standby bool   `json:"standby,omitempty"`
 	Links   []Link `json:"links,omitempty"`
-	// Problems are the faults that the node reports about itself, and its sickness, which other nodes may report.
+	// Problems are the faults that the node reports about itself. They also include the node's sickness (see
+	// route.Sickness), which may be reported by other nodes.
 	Problems []Problem `json:"problems,omitempty"`
 	// Warnings are hazards that the operator may have chosen. They leave the cluster OK.
 	Warnings []Problem `json:"warnings,omitempty"`

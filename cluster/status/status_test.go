@@ -149,7 +149,7 @@ func TestRemovalWarning(t *testing.T) {
 	}
 }
 
-// Each alert gauge has its own count.
+// Each gauge that alerts use must report the matching field of Counts.
 func TestAlertGauges(t *testing.T) {
 	r := prometheus.NewPedanticRegistry()
 	r.MustRegister(NewCollector(Source{

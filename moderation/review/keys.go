@@ -50,8 +50,8 @@ func Encrypted(m *nodepb.Send) bool {
 // IsUsersControl reports whether a message to another user has the form of an encrypted reaction, deletion or timer.
 func IsUsersControl(m *nodepb.Send) bool { return string(m.GetPayload()) == withheld }
 
-// MayBeKey reports whether a message looks like a message that the SDKs' encryption sends
-// automatically. Such a message passes without the hook.
+// MayBeKey reports whether a message looks like one that the SDKs send automatically to manage encryption keys. Such a
+// message is delivered without the approval of the before-send hook.
 func MayBeKey(from string, m *nodepb.Send) bool {
 	isSilentControl := isSealedControl(m) && m.GetPush() == uint32(clientpb.Send_NONE)
 	if !isSilentControl || hasUsersFields(m) {

@@ -12,8 +12,8 @@ import (
 	"slices"
 )
 
-// quoteFreeOps are the operations whose errors contain only addresses and either a system error
-// or the name of a TLS alert.
+// quoteFreeOps are the values of net.OpError.Op whose errors never quote a URL or a response. These errors contain only
+// addresses and either a system error or the name of a TLS alert.
 var quoteFreeOps = []string{"dial", "read", "write", "remote error"}
 
 var (

@@ -1,7 +1,7 @@
 package push
 
-// knownReasons are the error codes that an error message may quote. Any other text of a response
-// could be a copy of the request, with a notification's text or a token.
+// knownReasons are the push services' error codes that an error message may quote. No other text of a response is
+// quoted, because it could repeat the request, which contains a notification's text or a token.
 var knownReasons = []string{
 	// APNs
 	"BadCertificate", "BadCertificateEnvironment", "BadCollapseId", "BadDeviceToken", "BadEnvironmentKeyIdInToken",

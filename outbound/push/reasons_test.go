@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// A relay may repeat the request in its response. expect fails if an error shows the secret.
+// A push relay may repeat the request, including the device's secret, in its response. The helper expect fails the test
+// if an error contains the secret.
 func TestErrorsQuoteNoResponse(t *testing.T) {
 	expect(t, "an unknown reason", answer{status: http.StatusBadRequest}.result(secret), Refused, 0)
 

@@ -13,7 +13,8 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// A broken backend may repeat a message in any part of its response. Errors reach the log, the status and the job queue.
+// A broken backend may repeat a user's message in any part of its response. Errors appear in the log, the status and
+// the job queue, so they must not quote the response.
 func TestErrorsQuoteNoResponse(t *testing.T) {
 	const canary, ok = "4711000", "HTTP/1.1 200 OK\r\n"
 	for _, response := range []string{

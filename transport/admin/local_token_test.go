@@ -91,7 +91,8 @@ func TestAnUnwrittenTokenAdmitsNobody(t *testing.T) {
 	a.expect(t, "/readyz", "", http.StatusOK, "")
 }
 
-// A caller that the system identifies needs no token, even on a full disk. Any other caller can present the token.
+// A caller that the operating system identifies as an operator needs no token, even if the node could not write the
+// token file. Any other caller must present the token.
 func TestKnownOwnersNeedNoToken(t *testing.T) {
 	if os.Geteuid() == overflowUID() {
 		t.Skip("the system cannot identify this user")
@@ -108,8 +109,8 @@ func TestKnownOwnersNeedNoToken(t *testing.T) {
 	a.expect(t, "/v1/backup", adminkey.LocalToken(data, a.bound.String()), http.StatusOK, "")
 }
 
-// File permissions also cover group members that come from a directory service. A node without
-// its own group shares nothing.
+// The token is shared through file permissions, which also apply to group members defined in a directory service such
+// as LDAP. If the node's user has no dedicated Unix group, no group may read the token.
 func TestOnlyTheNodesOwnGroupCanReadTheToken(t *testing.T) {
 	for group, want := range map[*user.Group][2]os.FileMode{nil: {0o700, 0o600}, {Name: "rookery"}: {0o710, 0o640}} {
 		data := filepath.Join(t.TempDir(), "data")

@@ -19,12 +19,13 @@ import (
 // ownerLookup returns the user who has opened a TCP socket on this machine.
 type ownerLookup func(source, destination netip.AddrPort) (uid int, err error)
 
-// RefuseOtherUsers protects an admin address that has no token from the machine's other users. It admits a
-// caller whom the system identifies as root, the node's user or a member of that user's own group. Any other
-// caller needs the token that RefuseOtherUsers writes to the directory data. The same users can read that token.
+// RefuseOtherUsers keeps the machine's other users away from an admin address that has no configured token. It admits a
+// caller whom the operating system identifies as an operator: root, the node's user, or a member of that user's
+// dedicated group. Any other caller needs a token, which RefuseOtherUsers writes to the data directory. Only operators
+// can read that token.
 //
-// Probes and metrics stay open, and requests from other machines pass, because only an address that was
-// opened to them gets any. The node must listen on bound already.
+// Health probes and metrics need no token. Requests from other machines are also admitted, because they can arrive only
+// if the operator has exposed the address. The node must already be listening on the address bound.
 func RefuseOtherUsers(next http.Handler, bound net.Addr, data string, log *slog.Logger) http.Handler {
 	return ownerLookup(socketOwner).refuseOtherUsers(next, bound, data, log)
 }
@@ -80,8 +81,9 @@ func requireLocalToken(next http.Handler, bound net.Addr, data string, group *us
 	return requireToken(next, token, refusal)
 }
 
-// shareToken lets a group read the token, and nothing else in the data directory. It relies on file
-// permissions, because only the kernel knows the group members that come from a directory service.
+// shareToken lets a Unix group read the token, and nothing else in the data directory. Group members defined in a
+// directory service such as LDAP are missing from the system's files. File permissions still apply to those members,
+// because the kernel knows each process's groups.
 func shareToken(data string, group *user.Group) error {
 	dir, err := os.Stat(data)
 	if err != nil || group == nil {

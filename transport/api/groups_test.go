@@ -204,7 +204,8 @@ func (w *world) askedFor(part string) (n int) {
 	return n
 }
 
-// The members of a backend's group cannot add members, unless the backend allows it.
+// In a group that a backend creates through the server API, only admins can add members, unless the backend sets
+// whoMayAdd.
 func TestWhoMayAddToABackendsGroup(t *testing.T) {
 	for body, want := range map[string]int{`{"owner":"alice"}`: 1, `{"owner":"alice","whoMayAdd":"EVERYONE"}`: 0} {
 		w := newGroupWorld(t, func(c *Config) { c.APIKeys = anyKey{} })

@@ -20,7 +20,8 @@ var (
 	ErrUnfinished = errors.New("conns: the last message was incomplete")
 )
 
-// ownReason is the error of a close that no exported error describes. Its text is the close frame's reason.
+// ownReason is an error for closing a connection when none of the exported errors fits. Its text is sent as the reason
+// in the close frame.
 type ownReason string
 
 func (r ownReason) Error() string { return string(r) }

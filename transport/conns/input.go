@@ -57,7 +57,8 @@ func (r *record) messageLimit(cfg *Config) int {
 	return cfg.Message
 }
 
-// AuthenticationHandler is an optional interface of a Handler that checks a connection's hello in the background.
+// AuthenticationHandler is an optional interface. A Handler implements it if the Handler checks each connection's hello
+// frame in the background.
 type AuthenticationHandler interface {
 	// FinishAuthentication completes the check of the connection's hello, if a check is in progress. It
 	// is called before further input is parsed, because the result decides how large a message may be.

@@ -477,7 +477,8 @@ func TestDeadline(t *testing.T) {
 		other.send("still here")
 		n.next("message")
 
-		// Before hello, the close reason must not blame the token.
+		// If the deadline passes before the client sends hello, the close reason must name the missing hello, not an
+		// expired token.
 		n.on(func() { n.conns.SetDeadline(spared, n.clock.now().Add(time.Second), 4101) })
 		n.pass(2 * time.Second)
 		n.pass(2 * helloCheck) // see extendHello

@@ -6,9 +6,9 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// This file has the JSON in which the admin API and the server API show accounts.
+// This file defines the JSON representation of accounts in the admin API and the server API.
 
-// UserPageMax is the largest page of users.
+// UserPageMax is the maximum number of users in a page.
 const UserPageMax = 1000
 
 // User is an account in a list.
@@ -39,7 +39,7 @@ type UserDetails struct {
 	Blocks         uint32       `json:"blocks"`
 }
 
-// UserDevice is a linked device. Waiting is the number of entries that it has not acked.
+// UserDevice is a linked device. Waiting is the number of queued entries that the device has not acknowledged.
 type UserDevice struct {
 	Device   uint32    `json:"device"`
 	Name     string    `json:"name"`
@@ -68,7 +68,7 @@ func userOf(u *nodepb.UserSummary) User {
 	return out
 }
 
-// NewUserDetails converts an actor's answer to an inspection.
+// NewUserDetails converts the details that a user's actor reports to their JSON representation.
 func NewUserDetails(u *nodepb.UserDetails) UserDetails {
 	out := UserDetails{
 		User: userOf(u.GetSummary()), HasPassword: u.GetHasPassword(), Devices: []UserDevice{},

@@ -12,8 +12,9 @@ const restingSlots = 16_384
 // Slots hands out indices with generations, and takes them back. The zero
 // value is ready.
 //
-// A busy loop has more connections in a year than there are IDs, so the generations wrap around. An ID is reused only
-// after 2,048 times restingSlots connections. That is 33 million connections, which takes hours at any connection rate.
+// A heavily loaded event loop accepts more connections in a year than there are IDs, so the generations wrap around. An
+// ID is reused only after 2,048 * restingSlots connections. That is 33 million connections, which takes hours at any
+// connection rate.
 type Slots struct {
 	generations Pages[uint32] // of the slot's present or next holder; even: free
 	free        []uint32      // the oldest first

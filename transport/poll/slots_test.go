@@ -141,7 +141,8 @@ func random(rng *rand.Rand, most int) []byte {
 	return b
 }
 
-// One loop must have IDs for five million connections, and each must keep its index and generation.
+// One event loop must have IDs for five million connections, and each ID must encode its index and generation without
+// overflow.
 func TestSlotsHoldFiveMillion(t *testing.T) {
 	var s Slots
 	for i := range uint32(5_000_000) {

@@ -41,8 +41,8 @@ const hibernatedWatches = 16
 // no field for it: it begins the list, behind a sibling with the unused number 0.
 type sibling struct{ device, next uint32 }
 
-// hibernatedSet holds the hibernated sessions. The session of a user with one device costs 120
-// bytes, 5 to 11 in the index, and 36 for each watch; see TestHibernatedMemory.
+// hibernatedSet holds the hibernated sessions. The session of a user with one device takes 120 bytes for its record, 5
+// to 11 bytes in the index, and 36 bytes for each watch; see TestHibernatedMemory.
 type hibernatedSet struct {
 	records  slab.Slab[hibernated]
 	index    *slab.Index // by conn

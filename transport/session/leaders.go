@@ -19,8 +19,9 @@ type leaderChanges struct {
 	pass   awakePass
 	covers int // how many of recent came before the pass began
 
-	// These scans cover the hibernated sessions. A scan for attachments takes as long as the sessions
-	// need to attach, which can be minutes. So watches and unreachable shards have separate scans.
+	// These scans apply leader changes to the hibernated sessions. The attachments scan advances only as fast as
+	// sessions reattach, so it can take minutes. Watches and unreachable shards have their own scans, so that they need
+	// not wait that long.
 	attachments, watches, unreachable leaderScan
 }
 
@@ -147,7 +148,7 @@ func (c *leaderChanges) passAwake() {
 	}
 }
 
-// scanHibernated continues a scan, and wakes the sessions for which concerns returns true.
+// scanHibernated continues a scan. It wakes each session for which the concerns function returns true.
 func (c *leaderChanges) scanHibernated(q *leaderScan, mayGoOn func() bool, concerns func(*hibernatedSet, *hibernated, func(user string) bool) bool) {
 	set := c.g.table.hibernated
 	affected := func(user string) bool { return q.affects(user, c.g.rolls.shardOf) }

@@ -179,7 +179,8 @@ func TestLeaderChangesShareAPass(t *testing.T) {
 	}
 }
 
-// A session that the pass has already visited must still learn of a change that waits for the next pass.
+// A leader change that arrives during a pass over the hibernated sessions is queued for the next pass. A session that
+// wakes before then must still learn of the change, even if the current pass has already visited the session.
 func TestWakingSessionLearnsOfAWaitingLeaderChange(t *testing.T) {
 	g := hibernateMany(t, 2*limits.HibernatedScan)
 	g.users = silent{}

@@ -11,15 +11,15 @@ import (
 	"github.com/rookery-im/rookery/internal/slab"
 )
 
-// peer is what an operator sees of a connection's other end. Every session has a peer, so the
-// struct is small and holds no pointer.
+// peer describes a connection's client for the operator's list of connections. Every session stores a peer, so the
+// struct is kept small and free of pointers.
 type peer struct {
 	address [16]byte // zero on a Unix socket
 	opened  uint32   // see env.seconds
 	client  uint32   // see clientNames
 }
 
-// seconds returns the time of the current call in seconds since the Gateway's start.
+// seconds returns the number of seconds from the Gateway's start to its last reading of the clock.
 func (e *env) seconds() uint32 { return uint32(e.at.Sub(e.start) / time.Second) }
 
 func (e *env) newPeer(from netip.Addr) peer { return peer{address: from.As16(), opened: e.seconds()} }
@@ -59,8 +59,8 @@ func (t *table) describePeer(p peer, enc frames.Encoding, user string, device ui
 	return c
 }
 
-// clientNames stores each distinct client name once, for as long as a session uses the name. The
-// number 0 means that the client gave no name.
+// clientNames stores each distinct client name once, for as long as a session uses the name. Sessions refer to a name
+// by its number; 0 means that the client gave no name.
 type clientNames struct {
 	numbers map[string]uint32
 	entries slab.Slab[clientName]
@@ -71,7 +71,7 @@ type clientName struct {
 	sessions int
 }
 
-// otherClients replaces a new name while limits.ClientNames names are already in use.
+// otherClients is recorded instead of a new client name when the table already holds limits.ClientNames names.
 const otherClients = "(other)"
 
 // set records a peer's client name, truncated to limits.Client bytes.

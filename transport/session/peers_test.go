@@ -90,8 +90,8 @@ func TestClientNamesAreBounded(t *testing.T) {
 	}
 }
 
-// Unauthenticated clients and routine disconnects cause most closes, and must not overwrite the
-// close that a user asks about.
+// Unauthenticated clients and routine disconnects cause most closes. Their entries in the close log must not overwrite
+// the rare entry that explains a user's complaint.
 func TestRareClosesOutlastFloods(t *testing.T) {
 	g := newScene(t, nil).g
 	g.recordClose(observe.Connection{User: "alice"}, 4001, "slow consumer")
@@ -125,7 +125,8 @@ func TestPeerIsSmallAndHasNoPointer(t *testing.T) {
 	}
 }
 
-// BenchmarkListing measures how long the steps of a listing block a loop that has a million sessions.
+// BenchmarkListing measures how long each step of listing the connections blocks an event loop that has a million
+// sessions.
 func BenchmarkListing(b *testing.B) {
 	const sessions = 1_000_000
 	g := attachMany(b, sessions)

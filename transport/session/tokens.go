@@ -133,7 +133,8 @@ func (c *tokenChecks) before(s *session, f *clientpb.ClientFrame) {
 	}
 }
 
-// FinishHello completes the check of a connection's hello on the loop, if the check is still pending on a worker.
+// FinishHello checks the token of a connection's hello immediately, on the event loop, if a background worker has not
+// finished that check yet.
 func (g *Gateway) FinishHello(conn uint64) {
 	if s := g.table.find(conn); s != nil && s.check != nil && s.check.hello != nil {
 		g.readClock()

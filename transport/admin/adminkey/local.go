@@ -10,9 +10,10 @@ import (
 	"github.com/rookery-im/rookery/internal/atomicfile"
 )
 
-// A node without admin-token-file generates a local token for callers that it cannot identify. The token
-// begins with the node's admin address, so that a command never sends the token to another address. The node
-// generates a new token at each start, because another user may have listened on the address meanwhile.
+// A node without admin-token-file generates a local token for callers that it cannot identify. The token begins with
+// the node's admin address, so that a CLI command never sends the token to another address. The node generates a new
+// token at each start, because another user may have listened on the address while the node was stopped, and so
+// captured the old token.
 
 // LocalFile returns the file of the local token in a data directory.
 func LocalFile(data string) string { return filepath.Join(data, "local-admin-token") }

@@ -49,7 +49,8 @@ func (brokenConnection) Write([]byte) (int, error) {
 	return 0, &net.OpError{Op: "write", Net: "tcp", Addr: &net.TCPAddr{IP: net.IPv4(203, 0, 113, 7)}, Err: syscall.EPIPE}
 }
 
-// A client's address is not logged at the default level, and the error of a socket contains it.
+// A socket's error contains the client's address. The address must not be logged at the default level, so it must be
+// removed from the error.
 func TestFailedWriteLogsNoAddress(t *testing.T) {
 	var log strings.Builder
 	env := &rest.Env{Now: time.Now, Log: slog.New(slog.NewTextHandler(&log, nil))}

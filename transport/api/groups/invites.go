@@ -40,9 +40,9 @@ func createGroupInvite(g *groupCall) (rest.Reply, *nodepb.Fault) {
 	}{hex.EncodeToString(hashCode(code)), code, rest.FromMillis(expires)})
 }
 
-// hashCode returns all that a group's actor learns of an invitation code. A code has 128 random bits,
-// so the hash needs no salt. People retype and paste codes, so case and surrounding white space are
-// ignored. The secret after a slash is also ignored, so that a whole token can be passed as the code.
+// hashCode hashes an invitation code; a group's actor sees only the hash. A code has 128 random bits, so the hash needs
+// no salt. People retype and paste codes, so case and surrounding white space are ignored. An invitation token has the
+// form "code/secret". The secret is ignored, so that a whole token can be passed as the code.
 func hashCode(code string) []byte {
 	code, _, _ = strings.Cut(code, "/")
 	sum := sha256.Sum256([]byte(strings.ToLower(strings.TrimSpace(code))))
