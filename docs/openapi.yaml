@@ -9,9 +9,11 @@ info:
 
     The descriptions use the following terms:
 
-    - A **device** is one logged-in client of a user. Logging in *links* a device to the account, and logging out *unlinks* the device.
+    - A **device** is one logged-in client of a user. Logging in *links* a device to the account, and logging out *unlinks* the device. The server *evicts*
+      a device by unlinking it automatically, for example because the device is inactive.
     - A **mailbox** is a user's queue of **entries**: messages, receipts and events. A device acknowledges (*acks*) the entries that it has stored.
-    - **`seq`** is the sequence number of an entry in a mailbox. **`order`** is the sequence number of a message in a conversation.
+    - **`seq`** is the sequence number of an entry in a mailbox. **`order`** is the sequence number of a message in a conversation. **`time`** is the time
+      at which the server accepted a message. `time >> 16` gives Unix milliseconds.
     - A **frame** is one message of the WebSocket protocol. Several REST calls take or return the JSON form of a frame.
     - A **backend** is your application's own server. It uses an API key to call the **server API**, whose paths begin with `/v1/server`.
     - An **issuer token** is a token from an external identity provider.
@@ -24,11 +26,13 @@ info:
     - The server refuses a request if a field is unknown, is repeated, has the wrong type or is not valid UTF-8. The error identifies the field,
       and the request has no effect.
     - A call that deletes, removes or bans something also refuses any unexpected parameter or body. An empty object, `{}`, is treated as no body.
-    - 64-bit numbers, such as `seq`, `order` and `time`, are encoded as JSON strings. Requests may also use JSON numbers. The format `uint64` marks these fields.
+    - 64-bit numbers, such as `seq`, `order` and `time`, are encoded as JSON strings. Requests may also use JSON numbers. In the schemas, these fields have
+      the format `uint64`.
     - A field that is `null` is treated as omitted.
     - The server also accepts the other forms of protobuf's JSON mapping, such as a number in place of an enum's name. Use the forms documented here.
     - Clients must ignore unknown fields in responses.
-    - String lengths are measured in bytes of UTF-8. JSON Schema cannot express such limits, so they appear as the formats `max-N-bytes` and `M-to-N-bytes`.
+    - String lengths are measured in bytes of UTF-8. JSON Schema cannot express a limit in bytes, so the schemas give these limits as the formats
+      `max-N-bytes` and `M-to-N-bytes`.
     - Every path that supports GET also supports HEAD, which returns the same headers.
     - The server responds within 5 s of receiving the last byte of the request. For a long poll, the 5 s start when the `wait` period ends.
       Storing a file can take longer.
@@ -40,8 +44,8 @@ info:
     - Each call lists its expected responses. Any call can also return other errors, which the OpenAPI file lists as `default`.
       An example is 500 `internal`, which indicates a bug in the server.
     - An unknown path returns 404. An unsupported method returns 405 with an `Allow` header.
-    - If a request is not valid HTTP, the server returns a plain 400, 417 or 431 and closes the connection. Examples are a malformed request line,
-      and headers larger than 16 KiB.
+    - If a request is not valid HTTP, the server returns 400, 417 or 431 without a JSON body, and closes the connection. For example, this happens if the
+      request line is malformed, or if the headers are larger than 16 KiB.
     - A call or option that was added in a new version returns 409 `failed_precondition` until the operator has finished the upgrade.
       See docs/upgrading.md.
     - After a 503 with the reason `outcome_unknown`, the request may or may not have taken effect. It is always safe to resend a message with the same id.
@@ -55,11 +59,12 @@ info:
       posting a status; dismissing or removing messages; clearing or searching the history; renewing a file; filing a report; exporting the account;
       and reading, writing or deleting the vault.
     - These calls count as 4 requests each:
-      listing a group's members, bans, messages or receipts; listing conversations; listing the former members for a message;
+      listing a group's members, bans, messages or receipts; listing conversations; listing the members who have left a group since a message was sent;
       searching for users; and listing uploads.
     - A call that handles many users or groups counts as one extra request for every 4 of them. Examples are creating a group, adding members,
       listing groups, looking up users and fetching keys.
-    - A search, a message removal, a list of conversations and a vault update cost more if they handle a lot of data. See each call's description.
+    - Four calls count as more requests when they handle a lot of data: searching the history, removing a message, listing conversations and updating the
+      vault. See each call's description.
     - Registration and calls that take a password are also limited to 5 per second, with a burst of 50. This limit applies to each user, and to each
       client address (for IPv6, to each /64 network).
     - The server may delay a rate-limit error by up to 250 ms.
@@ -82,7 +87,7 @@ tags:
     description: |
       docs/reference/groups.md explains roles, events and receipts.
   - name: media
-    description: docs/reference/media.md explains the lifetime of files, signed links and limits.
+    description: docs/reference/media.md explains signed links, limits, and how long files are stored.
   - name: vault
     description: The vault is an account's encrypted backup. docs/reference/media.md explains what the vault stores.
   - name: uploads
@@ -138,11 +143,11 @@ paths:
       description: |
         The user ids `.` and `..` cannot be registered. When the user logs in later, the id is matched case-insensitively.
 
-        If a registration webhook is configured, the operator's service decides whether to accept the registration. The service receives the user id,
-        the name, the client's address and `proof`, but never the password. If the client retries the request, the service may be called again. A 503
-        response means that no user was registered.
+        If a registration webhook is configured, the server calls that webhook, which decides whether to accept the registration. The webhook receives the
+        user id, the name, the client's address and `proof`, but never the password. If the client retries the request, the webhook may be called again. A
+        503 response means that no user was registered.
 
-        If the server uses an external identity provider, registration is disabled, and `login` creates the account instead.
+        If the server uses an external identity provider, registration is disabled, and the user's first login (`POST /v1/devices`) creates the account.
       security: []
       requestBody:
         required: true
@@ -188,7 +193,8 @@ paths:
         "200":
           description: >-
             The profile. Fields that are empty or hidden from you are omitted. Only your own profile includes `privacy`. If the `users-cannot` setting
-            includes `look-up`, and you know the user only as the author of a message, the profile has only `name`, `picture` and `bot`.
+            includes `look-up`, you can read only the profiles of users that you know. If you know a user only as the author of a message, that user's
+            profile has only `name`, `picture` and `bot`.
           content: { application/json: { schema: { $ref: "#/components/schemas/Profile" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
@@ -222,7 +228,7 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/PermissionDenied" }
-        "409": { description: "256 users and groups already use this `picture`, which is the limit.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "At most 256 users and groups can use the same `picture`, and this picture has reached that limit.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -234,8 +240,8 @@ paths:
       description: |
         Unlinks all of your devices, closes their sessions and deletes their queued messages.
 
-        The request must include your password. If the server uses an external identity provider, include an issuer token for your user instead. The
-        issuer token must not specify a device. If the token has an `auth_time` claim, that time must be within the last 10 minutes.
+        The request must include your password. If the server uses an external identity provider, include your issuer token instead. The issuer token must
+        not specify a device. If the token has an `auth_time` claim, that time must be within the last 10 minutes.
       requestBody:
         required: true
         content:
@@ -253,7 +259,7 @@ paths:
         "204": { description: The account is deleted. }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "The account belongs to another user, or the reason is `wrong_password` or `outside_issuer`. `wrong_password` is also returned if the issuer token is wrong, or its login is too old.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "You tried to delete another user's account, or the error has the reason `wrong_password` or `outside_issuer`. The reason is also `wrong_password` if the issuer token is wrong, or if its `auth_time` is too old.", $ref: "#/components/responses/PermissionDenied" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -283,7 +289,7 @@ paths:
         "204": { description: The password is changed. }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "The account belongs to another user, or the reason is `wrong_password` or `outside_issuer`.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "You tried to change another user's password, or the error has the reason `wrong_password` or `outside_issuer`.", $ref: "#/components/responses/PermissionDenied" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -341,8 +347,9 @@ paths:
       operationId: block
       summary: Block a user
       description: >-
-        The server drops messages from a blocked user, but still confirms them to that user with `sent`. The blocked user sees your profile as if your
-        privacy settings were `NOBODY`, and cannot see your `picture` or `about`. The block is removed if the blocked user's account is deleted.
+        The server drops the messages that the blocked user sends to you. That user still gets the usual `sent` confirmation for each message. The blocked
+        user sees your profile as if your privacy settings were `NOBODY`, and cannot see your `picture` or `about`. The block is removed if the blocked
+        user's account is deleted.
       responses:
         "204": { description: "The user is blocked." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
@@ -427,12 +434,12 @@ paths:
                         device: { $ref: "#/components/schemas/DeviceId" }
                         name: { type: string }
                         linkedAt: { type: string, format: date-time }
-                        lastSeen: { type: string, format: date-time, description: "When the device was last used." }
+                        lastSeen: { type: string, format: date-time, description: "The time at which the device was last used." }
                         current: { type: boolean, description: True for the calling device. }
                   firstDevice:
                     type: integer
                     minimum: 1
-                    description: The lowest device id that can belong to this account. Lower device ids belonged to a deleted account with the same user id.
+                    description: The lowest device id that can belong to this account. Any lower device id belonged to an earlier, deleted account with the same user id.
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -473,11 +480,11 @@ paths:
       operationId: unlinkDevice
       summary: Unlink one of your devices
       description: |
-        To log out, a device unlinks itself. The call returns after the device's tokens are revoked, its sessions are closed, and your groups have
-        recorded the change.
+        To log out, a device unlinks itself. The call returns after the device's tokens are revoked, its sessions are closed, and the server has recorded
+        the removal in each of your groups.
 
-        After an `outcome_unknown` error, retry the call. If the retry returns 404, the device is unlinked. If the device was unlinking itself, a 401
-        means the same.
+        After an `outcome_unknown` error, retry the call. If the retry returns 404, the device is unlinked. If the device was unlinking itself, a 401 on
+        the retry also means that the device is unlinked.
       responses:
         "204": { description: The device is unlinked. }
         "400": { $ref: "#/components/responses/InvalidArgument" }
@@ -493,8 +500,9 @@ paths:
       operationId: unlinkEvictedDevices
       summary: Make your evicted devices erase their chats
       description: >-
-        An evicted device is a device that the server has unlinked, either because it was inactive or because a login set `replaceOldest`. After this
-        call, your evicted devices get the error reason `device_unlinked` instead of `device_lost`.
+        An evicted device is a device that the server has unlinked, either because it was inactive or because a login set `replaceOldest`. An evicted
+        device normally gets the error reason `device_lost`, and keeps its chats. After this call, your evicted devices get the reason `device_unlinked`,
+        which tells them to erase their chats.
       responses:
         "204": { description: "The call succeeded. This status is also returned if you have no evicted devices." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
@@ -527,8 +535,9 @@ paths:
         - name: reportLost
           in: query
           description: >-
-            Makes a 401 response have the reason `device_lost` if the device was lost in a restore, or was unlinked automatically by the server.
-            Requires `refreshToken` in the body, and the device's last token in `Authorization`.
+            Asks the server to report a lost device with the reason `device_lost` in the 401 response. A device is lost if the server evicted it, or if the
+            server was restored from a backup that lacks the device. With this parameter, send `refreshToken` in the body, and the device's last token in
+            `Authorization`.
           schema: { type: boolean }
       security:
         - token: []
@@ -609,9 +618,9 @@ paths:
       operationId: send
       summary: Send a message
       description: >-
-        The body has the same fields as the WebSocket `send` frame. Pass the message id in the body or in the `Idempotency-Key` header. The server
-        accepts each id only once, so the call is safe to retry. To keep the messages of a conversation in order, wait for each response before you
-        send the next message.
+        The body has the same fields as the WebSocket `send` frame. Pass the message id in the body or in the `Idempotency-Key` header. A second request
+        with the same id does not send a second message, so the call is safe to retry. To keep the messages of a conversation in order, wait for each
+        response before you send the next message.
       parameters:
         - name: Idempotency-Key
           in: header
@@ -632,11 +641,11 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You are not a member of the group, only admins may send to the group, or the `users-cannot` setting forbids the message.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such user.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "With the reason `devices_mismatch`, `payloads` does not match the current devices, and the error lists the differences in `missing` and `extra`. With the reason `members_changed`, `epoch` is not the group's current epoch.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "With the reason `devices_mismatch`, the devices in `payloads` are not the devices that are currently linked. The error lists the differences in `missing` and `extra`. With the reason `members_changed`, `epoch` is not the group's current epoch.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
-        "507": { description: "The recipient's mailbox is full, or the sender has used up their share of that mailbox.", $ref: "#/components/responses/MailboxFull" }
+        "507": { description: "The recipient's mailbox is full, or this sender's messages already fill 25% of that mailbox, which is the limit for one sender.", $ref: "#/components/responses/MailboxFull" }
         default: { $ref: "#/components/responses/Problem" }
     get:
       tags: [messages]
@@ -680,7 +689,7 @@ paths:
           in: query
           description: >-
             Also returns `typing` and `signal` frames, which follow the entries in the page. Each such frame is returned at most once, and ends a long
-            poll. Between two requests that set this parameter, the server buffers the last 64 frames for 10 s.
+            poll. While the device is between two such requests, the server buffers these frames. It keeps the last 64 frames, for 10 s.
           schema: { type: boolean, default: false }
       responses:
         "200":
@@ -694,7 +703,7 @@ paths:
                   messages: { type: array, items: { $ref: "#/components/schemas/Frame" } }
                   next: { $ref: "#/components/schemas/Number64", description: Pass this value as `after` to get the next page. }
                   end: { type: boolean, description: True if no more entries are stored. }
-                  skipped: { $ref: "#/components/schemas/Number64", description: "The number of entries that this device missed because the mailbox reached its quota. Absent if the device missed none. The server keeps reporting the number until an ack or the `after` parameter reaches this page's `next`." }
+                  skipped: { $ref: "#/components/schemas/Number64", description: "The number of entries that the server dropped from the full mailbox before this device fetched them. Absent if there are none. Later responses repeat the number until you move past this page. To move past it, ack up to its `next`, or pass its `next` as `after`." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "429": { $ref: "#/components/responses/RateLimited" }
@@ -707,8 +716,8 @@ paths:
       operationId: listen
       summary: Receive the WebSocket's frames as server-sent events
       description: |
-        Opens a session for this device. A device has only one session, so its next WebSocket or event stream displaces this one. See
-        docs/protocol.md.
+        Opens a session for this device. A device can have only one session. If the device opens another WebSocket or event stream, the new session
+        *displaces* (closes) this one. See docs/protocol.md.
 
         Each server frame is sent as one event. The `event` field is the frame's name, and `data` is the frame's JSON on one line. If the frame has a
         `seq`, that number is the event's `id`. Receiving an event does not ack it, so call `POST /v1/messages/ack`.
@@ -716,15 +725,15 @@ paths:
         The server sends a comment line at every heartbeat interval. When the server closes a stream, it sends a final `close` event with a `code` and
         a `reason`.
 
-        Standard clients do not reconnect after an error status. So if the `Accept` header includes `text/event-stream`, the server returns 200
+        Standard EventSource clients do not reconnect after an error status. So if the `Accept` header includes `text/event-stream`, the server returns 200
         instead of 429 or 503. That response contains only a `retry` field and a `close` event with the code 1013.
       parameters:
         - name: Last-Event-ID
           in: header
           description: >-
-            The `id` of the last event that the client stored. The stream resumes after that event or after the last ack, whichever is later. This
-            header does not ack anything. The last event of a displaced stream has the id `displaced`. If you send that id, the server returns 204,
-            which tells the client not to reconnect.
+            The `id` of the last event that the client stored. The stream resumes after that event or after the last ack, whichever is later. This header
+            does not ack anything. When a newer session displaces a stream, the stream's last event has the id `displaced`. If you send that id, the server
+            returns 204, which tells the client not to reconnect.
           schema: { type: string, pattern: "^([0-9]+|displaced)?$", format: uint64-or-displaced }
         - name: lastEventId
           in: query
@@ -835,8 +844,8 @@ paths:
                 conversation: { $ref: "#/components/schemas/Conversation" }
                 "on": { type: boolean }
                 id: { $ref: "#/components/schemas/MessageId" }
-                draft: { type: string, description: "The full text so far of the message that `id` identifies. At most 32 KiB." }
-                knownDevice: { $ref: "#/components/schemas/DeviceId", description: "The id of a current or former device of the recipient. If the user id now belongs to a newer account, the server drops the typing indicator." }
+                draft: { type: string, description: "A draft, which is the text of a message that is still being written. Send the complete text so far, at most 32 KiB. Set `id` to the id that the finished message will have." }
+                knownDevice: { $ref: "#/components/schemas/DeviceId", description: "The id of a current or former device of the recipient. It identifies the account that you mean to reach. If that account was deleted and a new account has the same user id, the server drops the typing indicator." }
             example: { conversation: { user: bob }, "on": true }
       responses:
         "204": { description: "The request is accepted. This does not mean that any device received it." }
@@ -977,18 +986,19 @@ paths:
       description: |
         The caller must be the message's author or an admin of the group. The call works whether or not history is enabled, and is safe to retry.
 
-        The call fails with `mailbox_full` if too many of the author's removals are still queued for a recipient, or for the author's own devices. In
-        a channel, the call returns 503 while 256 earlier removals are waiting to be sent to former subscribers.
+        The server queues a notice of each removal for delivery. The call fails with `mailbox_full` if too many notices about this author's messages are
+        still queued for a recipient, or for the author's own devices. In a channel, the call returns 503 while 256 earlier notices are waiting to be sent
+        to former subscribers.
 
-        In a group, the server scans the group's log for the message, and a long scan counts towards the rate limit. The first 16,384 entries are
-        free, and each further 16,384 entries count as 32 requests. When the server scans the history for a reaction, each further 2,048 messages
-        count as 4 requests.
+        In a group, the server scans the group's log for the message, and a long scan counts towards the rate limit. The first 16,384 entries are free, and
+        each further 16,384 entries count as 32 requests. To find a reaction, the server may also scan the history. In that scan, each further 2,048
+        messages count as 4 requests.
       parameters:
         - name: editBy
           in: query
           description: >-
-            For groups only. Removes only this member's encrypted edit with the given message id, and no other message. Use it for an edit that does
-            not specify which message it edits.
+            For groups only. The user id of a member who sent an encrypted edit. The message id in the path is then the id of that edit, and the call
+            removes nothing else. Use this parameter if the edit does not tell the server which message it edits.
           schema: { $ref: "#/components/schemas/UserId" }
         - $ref: "#/components/parameters/RemoveMedia"
       responses:
@@ -1087,8 +1097,8 @@ paths:
       operationId: listTimers
       summary: List the changes to a conversation's disappearing-message timer
       description: >-
-        Use this call when a device or member joined after the message that set the timer. For a direct chat, the list includes only timers that were
-        set in plaintext.
+        A message sets the timer, so a device or member that joins later has missed that message. Use this call to get the timer in that case. For a direct
+        chat, the list includes only timers that were set by plaintext messages.
       responses:
         "200":
           description: The timer changes that the server knows about.
@@ -1099,7 +1109,7 @@ paths:
                 required: [timers]
                 properties:
                   timers: { $ref: "#/components/schemas/Timers" }
-                  encryptedAt: { $ref: "#/components/schemas/Number64", description: "In a direct chat, the time of the first encrypted message after the listed changes. The server does not know which timer applies after that time." }
+                  encryptedAt: { $ref: "#/components/schemas/Number64", description: "In a direct chat, the time of the first encrypted message after the listed changes. The server cannot see timer changes in encrypted messages, so the list may be out of date from that time on." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/PermissionDenied" }
@@ -1129,7 +1139,7 @@ paths:
               type: object
               additionalProperties: false
               properties:
-                until: { type: string, description: "When the mute expires, as a future time in RFC 3339 format. If omitted, the mute never expires." }
+                until: { type: string, description: "The mute's expiry time, in RFC 3339 format. It must be in the future. If omitted, the mute never expires." }
             example: { until: "2999-01-01T00:00:00Z" }
       responses:
         "204": { description: "The conversation is muted." }
@@ -1179,9 +1189,9 @@ paths:
       operationId: setPushTarget
       summary: Set this device's push target
       description: >-
-        A push target is the Web Push subscription, APNs token or FCM token to which the server sends a device's notifications. The new target
-        replaces this device's previous target. If another of your devices has the same token, the server removes the token from that device. The
-        server also removes the token from other accounts, unless `shared` is set.
+        A push target is the Web Push subscription, APNs token or FCM token to which the server sends a device's notifications. The new target replaces
+        this device's previous target. If another of your devices has the same push token, the server removes the push token from that device. The server
+        also removes the push token from the devices of other accounts, unless `shared` is set.
       requestBody:
         required: true
         content:
@@ -1195,8 +1205,8 @@ paths:
                 - required: [apns]
                 - required: [fcm]
               properties:
-                shared: { type: boolean, description: Allows other accounts to keep using this token. }
-                badges: { type: boolean, description: "Set this if the app handles notifications of the type `badge`, and displays no message for them." }
+                shared: { type: boolean, description: Allows other accounts to keep using the same push token. }
+                badges: { type: boolean, description: "Set this if the app can handle notifications of the type `badge`. These only update the badge count, so the app must not display them." }
                 webPush:
                   type: object
                   description: A browser's `PushSubscription` as JSON, or a UnifiedPush endpoint with its keys.
@@ -1327,7 +1337,7 @@ paths:
               additionalProperties: false
               properties:
                 users: { type: array, maxItems: 1000, items: { type: string } }
-                anyCase: { type: boolean, description: "If an id has no account, returns the accounts whose ids differ from it only in case." }
+                anyCase: { type: boolean, description: "If no account has exactly the requested id, the call returns the accounts whose ids match it case-insensitively." }
             example: { users: ["+4915112345678", bob] }
       responses:
         "200":
@@ -1432,7 +1442,7 @@ paths:
       operationId: deleteStatus
       summary: Delete one of your status posts
       responses:
-        "204": { description: "The post and its views are deleted." }
+        "204": { description: "The post is deleted, together with the list of its viewers." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "The post belongs to another user.", $ref: "#/components/responses/PermissionDenied" }
@@ -1496,8 +1506,8 @@ paths:
       operationId: putPrekeys
       summary: Publish this device's identity key and add prekeys
       description: >-
-        The first upload must include `suite` and `identity`, which cannot be changed later. The server skips keys that it has already handed out, so
-        the call is safe to retry. `identity` and `certificate` can each be at most 2 KiB.
+        The first upload must include `suite` and `identity`, which cannot be changed later. The server ignores an uploaded prekey if it has already handed
+        that prekey out, so the call is safe to retry. `identity` and `certificate` can each be at most 2 KiB.
       requestBody:
         required: false
         content:
@@ -1543,8 +1553,8 @@ paths:
       operationId: claimPrekeys
       summary: Claim prekeys for the devices of several users
       description: >-
-        `users` and `devices` together can refer to at most 100 users. Unknown users and devices are omitted from the response. A call that fails may
-        still consume keys.
+        `users` and `devices` together can refer to at most 100 users. Unknown users and devices are omitted from the response. Even a call that fails may
+        use up one-time prekeys.
       requestBody:
         required: false
         content:
@@ -1583,8 +1593,9 @@ paths:
       operationId: lookupIdentities
       summary: List the devices and identity keys of several users
       description: >-
-        Each user who is a stranger to you counts towards your daily lookup limit. Over the limit, the call fails with the reason `too_many_lookups`.
-        See docs/reference/prekeys.md.
+        Each stranger in the request counts towards your daily limit on user lookups. A stranger is a user who is not your contact, shares no group with
+        you, and has never sent you a direct message or a receipt. A call that would exceed the limit fails with the reason `too_many_lookups`. See
+        docs/reference/prekeys.md.
       requestBody:
         required: false
         content:
@@ -1633,7 +1644,7 @@ paths:
       tags: [keys]
       operationId: claimUserPrekeys
       summary: Claim prekeys for one user's devices
-      description: A call that fails may still consume keys.
+      description: Even a call that fails may use up one-time prekeys.
       requestBody:
         required: false
         content:
@@ -1705,7 +1716,7 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "The idempotency key belongs to a group that you have left, or the `users-cannot` setting forbids creating groups.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "The idempotency key belongs to a group that was deleted.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "The reason is `too_many_members`, or it is `too_many_groups` because you are in too many groups.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "With the reason `too_many_members`, the group would be too large. With the reason `too_many_groups`, you are already in too many groups.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -1768,8 +1779,8 @@ paths:
       operationId: updateGroup
       summary: Update a group's settings
       description: >-
-        Only admins can change settings, except that any member can send a request that sets only `encrypted`. Fields that you omit keep their current
-        values. An empty string clears a field.
+        Only admins can change settings. As an exception, any member can set `encrypted`, if the request has no other field. Fields that you omit keep
+        their current values. An empty string clears a field.
       requestBody:
         required: false
         content:
@@ -1856,8 +1867,8 @@ paths:
       operationId: addMembers
       summary: Add several members
       description: >-
-        The call adds each user in the same way as `PUT .../members/{user}`, but a group produces only one event for all of the users. After a 429 or
-        503, some of the users may already have been added. Retry the call to add the rest.
+        The call adds each user in the same way as `PUT .../members/{user}`, but a group's members receive a single event that lists all of the added
+        users. After a 429 or 503, some of the users may already have been added. Retry the call to add the rest.
       requestBody:
         required: false
         content:
@@ -1998,7 +2009,7 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You are not allowed to add members.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "The group already has 64 valid invitations, and all of them were created by members with a higher role than yours.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "The group has reached its limit of 64 valid invitations. Yours cannot replace any of them, because all were created by members with a higher role than yours.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -2086,7 +2097,7 @@ paths:
           content: { application/json: { schema: { $ref: "#/components/schemas/GroupPreview" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "The reason is `invite_required` or `banned`, with the same meanings as in `joinGroup`.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "The reason is `invite_required` or `banned`, with the same meanings as in `POST /v1/groups/{group}/join`.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
@@ -2131,8 +2142,8 @@ paths:
       operationId: groupHistory
       summary: Read a group's messages and events
       description: >-
-        Returns the group's stored entries since you last joined, including your own messages. The entries are sorted by `order`, and have no `seq`.
-        Reading them does not ack them. To get the next page, set `after` to the response's `next`, and continue until `end` is true.
+        Returns the stored entries that were added to the group after you last joined it, including your own messages. The entries are sorted by `order`,
+        and have no `seq`. Reading them does not ack them. To get the next page, set `after` to the response's `next`, and continue until `end` is true.
       parameters:
         - name: after
           in: query
@@ -2177,8 +2188,7 @@ paths:
       responses:
         "200":
           description: >-
-            The lists include only current members, other than you, who joined before the message was sent. Every user in `read` is also in
-            `delivered`.
+            The lists include only current members who joined before the message was sent. You are not listed. Every user in `read` is also in `delivered`.
           content:
             application/json:
               schema:
@@ -2201,8 +2211,8 @@ paths:
       operationId: search
       summary: Search your message history
       description: |
-        The call returns 409 unless the `history` setting is enabled. It returns 403 or 404 only if `conversation` is a group. If `conversation` is a
-        channel or an encrypted chat, the call returns 400.
+        The call returns 409 unless the `history` setting is enabled. The statuses 403 and 404 can occur only when `conversation` is a group. If
+        `conversation` is a channel or an encrypted chat, the call returns 400.
 
         One call scans about 32,000 messages or 16 MiB. For rate limiting, a call counts as 8 to 64 requests, plus one request for every 16
         conversations. If you have more than 2,048 direct chats, the server searches them in batches of 2,048. The results are then sorted newest
@@ -2241,9 +2251,9 @@ paths:
       operationId: exportAccount
       summary: Export all data that the server stores about you
       description: >-
-        On each node, a user can start a burst of 10 exports, and after that one export per minute. A user can run 2 exports concurrently on a node.
-        Each node runs at most 16 concurrent exports for users, and another 16 for backends. An export fails if the storage for one of its files is
-        unavailable.
+        On each node, a user can start a burst of 10 exports, and after that one export per minute. A user can run 2 exports concurrently on a node. Each
+        node runs at most 16 concurrent exports that users requested, and another 16 that backends requested. An export fails if the storage for one of its
+        files is unavailable.
       responses:
         "200": { $ref: "#/components/responses/Export" }
         "400": { $ref: "#/components/responses/InvalidArgument" }
@@ -2261,10 +2271,11 @@ paths:
         The body is either the file itself, with the file's content type, or a multipart form. The body must not be empty or compressed. By default, a
         document can be at most 100 MiB, and a file of any other type at most 16 MiB.
 
-        Uploads with identical content can have at most 65,536 media ids at a time. A further upload of that content returns 409.
+        Each upload gets its own media id, even if the same content was uploaded before. At most 65,536 media ids can refer to the same content at a time.
+        A further upload of that content returns 409.
 
-        If you omit `name`, the server uses the form's `filename`. In `filename`, the server decodes `%22` as a double quote, unless the name also
-        contains other escape sequences.
+        If you omit `name`, the server uses the form's `filename`. Browsers write a double quote in `filename` as `%22`. The server therefore decodes
+        `%22`, unless the name also contains other escape sequences.
       parameters:
         - { name: type, in: query, description: "The media type, which determines the size limit.", schema: { $ref: "#/components/schemas/MediaType" } }
         - { name: name, in: query, allowEmptyValue: true, schema: { $ref: "#/components/schemas/FileName" } }
@@ -2283,7 +2294,7 @@ paths:
                 file: { type: string, contentMediaType: application/octet-stream }
       responses:
         "201":
-          description: The file is synced to disk on a majority of the nodes that store it.
+          description: The upload is complete. A majority of the nodes that store the file have synced it to disk.
           headers:
             Location: { $ref: "#/components/headers/Location" }
           content: { application/json: { schema: { $ref: "#/components/schemas/Media" } } }
@@ -2291,7 +2302,7 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { description: "There are too many requests or uploads, or the daily upload quota is used up (reason `media_quota`).", $ref: "#/components/responses/RateLimited" }
-        "503": { description: "Retry later. The reason `disk_full` means that only the reserved disk space is left.", $ref: "#/components/responses/Unavailable" }
+        "503": { description: "Retry later. The reason `disk_full` means that the server's disks are nearly full, with only the reserved space left.", $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
     get:
       tags: [media]
@@ -2394,7 +2405,7 @@ paths:
       summary: Create a signed download link that needs no token
       responses:
         "201":
-          description: The signed link. Within one clock hour, all callers get the same link for a file.
+          description: The signed link. A file's link changes on the hour. Until then, all callers get the same link.
           content:
             application/json:
               schema:
@@ -2417,8 +2428,8 @@ paths:
       operationId: getMediaExpiry
       summary: Get the expiry time of a media id
       description: >-
-        A media id remains valid past this time while a profile or group picture, a vault or a stored message refers to it. The returned time can
-        therefore be in the past.
+        A media id remains valid after its expiry time for as long as it is in use. An id is in use if it is a profile picture or a group picture, or if a
+        vault or a stored message refers to it. The returned time can therefore be in the past.
       responses:
         "200":
           description: The time at which the media id's time to live ends.
@@ -2491,8 +2502,8 @@ paths:
                   version: { $ref: "#/components/schemas/VaultVersion" }
                   missing:
                     description: >-
-                      The newly added ids whose files the server does not retain, usually because the ids have expired or were deleted. These ids
-                      remain in the vault's list.
+                      The ids that this write added to `media`, but whose files the server will not keep for the vault. The usual cause is that the ids
+                      have expired or were deleted. These ids remain in `media`.
                     type: array
                     items: { $ref: "#/components/schemas/MediaId" }
         "400": { $ref: "#/components/responses/InvalidArgument" }
@@ -2582,7 +2593,7 @@ paths:
         "415": { $ref: "#/components/responses/UnsupportedMediaType" }
         "423": { $ref: "#/components/responses/Locked" }
         "429": { description: "There are too many requests or uploads, or the daily upload quota is used up (reason `media_quota`).", $ref: "#/components/responses/RateLimited" }
-        "503": { description: "Retry later. The reason `disk_full` means that only the reserved disk space is left.", $ref: "#/components/responses/Unavailable" }
+        "503": { description: "Retry later. The reason `disk_full` means that the server's disks are nearly full, with only the reserved space left.", $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
 
   /v1/uploads/{upload}:
@@ -2610,7 +2621,7 @@ paths:
         "412": { $ref: "#/components/responses/WrongTusVersion" }
         "423": { $ref: "#/components/responses/Locked" }
         "429": { description: "There are too many requests or uploads, or the daily upload quota is used up (reason `media_quota`).", $ref: "#/components/responses/RateLimited" }
-        "503": { description: "Retry later. The reason `disk_full` means that only the reserved disk space is left.", $ref: "#/components/responses/Unavailable" }
+        "503": { description: "Retry later. The reason `disk_full` means that the server's disks are nearly full, with only the reserved space left.", $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
     patch:
       tags: [uploads]
@@ -2639,7 +2650,7 @@ paths:
         "415": { $ref: "#/components/responses/UnsupportedMediaType" }
         "423": { $ref: "#/components/responses/Locked" }
         "429": { description: "There are too many requests or uploads, or the daily upload quota is used up (reason `media_quota`).", $ref: "#/components/responses/RateLimited" }
-        "503": { description: "Retry later. The reason `disk_full` means that only the reserved disk space is left.", $ref: "#/components/responses/Unavailable" }
+        "503": { description: "Retry later. The reason `disk_full` means that the server's disks are nearly full, with only the reserved space left.", $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
     delete:
       tags: [uploads]
@@ -2772,7 +2783,7 @@ paths:
               type: object
               additionalProperties: false
               properties:
-                until: { type: string, description: "When the ban expires, as a future time in RFC 3339 format. If omitted, the ban never expires." }
+                until: { type: string, description: "The ban's expiry time, in RFC 3339 format. It must be in the future. If omitted, the ban never expires." }
             example: { until: "2999-01-01T00:00:00Z" }
       responses:
         "204": { description: "The user is banned, and the user's sessions are closed." }
@@ -2841,7 +2852,7 @@ paths:
     put:
       tags: [server]
       operationId: serverAddContact
-      summary: Add a contact whom the user may message despite the `start-chats` rule
+      summary: Add a contact, whom the user may then message even if `users-cannot` includes `start-chats`
       security: [{ apiKey: [] }]
       responses:
         "204": { description: "`user` is now a contact. That id does not have to be registered yet." }
@@ -2939,21 +2950,22 @@ paths:
       operationId: serverRemoveMessage
       summary: Remove a message for everyone
       description: >-
-        The call can remove any message of the direct chat or group, regardless of its author. The user in the path does not have to be a member of
-        the group. The call also works for a group that was deleted less than `time-to-live` ago.
+        The call can remove any message of the direct chat or group, regardless of its author. The user in the path does not have to be a member of the
+        group. After a group is deleted, the call still works for the period given by the `time-to-live` setting.
       security: [{ apiKey: [] }]
       parameters:
         - name: author
           in: query
           description: >-
-            Removes the message only if this user wrote it. A deleted group may no longer know the id of a plaintext message. In that case, the
-            group's former members receive a `delete` on behalf of this user.
+            Removes the message only if this user wrote it. In a deleted group, the server may no longer be able to look up a plaintext message by its id.
+            The server then trusts this value, and sends the group's former members a `delete` on behalf of this user.
           schema: { $ref: "#/components/schemas/UserId" }
         - name: olderChanges
           in: query
           description: >-
-            Also removes every encrypted edit, reaction, deletion and timer change that the author sent to this conversation from an older SDK after
-            the message. The server removes them all because it cannot tell which of them edit the message.
+            Also removes encrypted edits that were made with a 0.2 SDK. That SDK did not tell the server which message an edit belongs to. The server
+            therefore removes all later encrypted changes that the author sent to this conversation with that SDK. Changes are edits, reactions, deletions
+            and timer changes.
           schema: { type: boolean, default: false }
         - $ref: "#/components/parameters/RemoveMedia"
       responses:
@@ -2973,7 +2985,7 @@ paths:
       tags: [server]
       operationId: serverLinkDevice
       summary: Link a device without a password
-      description: The fields have the same meanings as in `login`.
+      description: The fields have the same meanings as in `POST /v1/devices`.
       security: [{ apiKey: [] }]
       requestBody:
         required: false
@@ -3084,7 +3096,7 @@ paths:
                 file: { type: string, contentMediaType: application/octet-stream }
       responses:
         "201":
-          description: The file is synced to disk on a majority of the nodes that store it.
+          description: The upload is complete. A majority of the nodes that store the file have synced it to disk.
           headers:
             Location: { $ref: "#/components/headers/Location" }
           content: { application/json: { schema: { $ref: "#/components/schemas/Media" } } }
@@ -3094,7 +3106,7 @@ paths:
         "404": { description: "There is no such user.", $ref: "#/components/responses/NotFound" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { description: "There are too many requests or uploads, or the daily upload quota is used up (reason `media_quota`).", $ref: "#/components/responses/RateLimited" }
-        "503": { description: "Retry later. The reason `disk_full` means that only the reserved disk space is left.", $ref: "#/components/responses/Unavailable" }
+        "503": { description: "Retry later. The reason `disk_full` means that the server's disks are nearly full, with only the reserved space left.", $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
     get:
       tags: [server]
@@ -3182,7 +3194,7 @@ paths:
       parameters:
         - { name: idOnly, in: query, description: "Deletes only this media id. Other uploads of the same content remain available.", schema: { type: boolean, default: false } }
       responses:
-        "204": { description: Every node now refuses the deleted ids. The server deletes the file itself when no id refers to it any more. }
+        "204": { description: The ids are deleted. No node serves them any more. The server deletes the file itself when no id refers to it any more. }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such media id.", $ref: "#/components/responses/NotFound" }
@@ -3200,7 +3212,7 @@ paths:
       security: [{ apiKey: [] }]
       responses:
         "201":
-          description: The signed link. Within one clock hour, all callers get the same link for a file.
+          description: The signed link. A file's link changes on the hour. Until then, all callers get the same link.
           content:
             application/json:
               schema:
@@ -3286,7 +3298,7 @@ paths:
         "415": { $ref: "#/components/responses/UnsupportedMediaType" }
         "423": { $ref: "#/components/responses/Locked" }
         "429": { description: "There are too many requests or uploads, or the daily upload quota is used up (reason `media_quota`).", $ref: "#/components/responses/RateLimited" }
-        "503": { description: "Retry later. The reason `disk_full` means that only the reserved disk space is left.", $ref: "#/components/responses/Unavailable" }
+        "503": { description: "Retry later. The reason `disk_full` means that the server's disks are nearly full, with only the reserved space left.", $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
 
   /v1/server/uploads/{upload}:
@@ -3319,7 +3331,7 @@ paths:
         "412": { $ref: "#/components/responses/WrongTusVersion" }
         "423": { $ref: "#/components/responses/Locked" }
         "429": { description: "There are too many requests or uploads, or the daily upload quota is used up (reason `media_quota`).", $ref: "#/components/responses/RateLimited" }
-        "503": { description: "Retry later. The reason `disk_full` means that only the reserved disk space is left.", $ref: "#/components/responses/Unavailable" }
+        "503": { description: "Retry later. The reason `disk_full` means that the server's disks are nearly full, with only the reserved space left.", $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
     patch:
       tags: [server, uploads]
@@ -3351,7 +3363,7 @@ paths:
         "415": { $ref: "#/components/responses/UnsupportedMediaType" }
         "423": { $ref: "#/components/responses/Locked" }
         "429": { description: "There are too many requests or uploads, or the daily upload quota is used up (reason `media_quota`).", $ref: "#/components/responses/RateLimited" }
-        "503": { description: "Retry later. The reason `disk_full` means that only the reserved disk space is left.", $ref: "#/components/responses/Unavailable" }
+        "503": { description: "Retry later. The reason `disk_full` means that the server's disks are nearly full, with only the reserved space left.", $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
     delete:
       tags: [server, uploads]
@@ -3400,8 +3412,8 @@ paths:
                 payloads:
                   type: array
                   description: >-
-                    A separate payload for each device, as an alternative to `payload`. The list must contain exactly the recipient's devices and all
-                    of the sender's devices. The payloads can be at most 256 KiB in total. Not supported in groups.
+                    A separate payload for each device, as an alternative to `payload`. The list must have one item for each of the recipient's devices and
+                    each of the sender's devices, and no other items. The payloads can be at most 256 KiB in total. Not supported in groups.
                   items:
                     title: DevicePayload
                     type: object
@@ -3427,11 +3439,11 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "The sender is banned, is not a member of the group, or is not allowed to send to the group.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such sender or recipient.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "With the reason `devices_mismatch`, `payloads` does not match the current devices, and the error lists the differences in `missing` and `extra`. With the reason `members_changed`, `epoch` is not the group's current epoch.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "With the reason `devices_mismatch`, the devices in `payloads` are not the devices that are currently linked. The error lists the differences in `missing` and `extra`. With the reason `members_changed`, `epoch` is not the group's current epoch.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
-        "507": { description: "The recipient's mailbox is full, or the sender has used up their share of that mailbox.", $ref: "#/components/responses/MailboxFull" }
+        "507": { description: "The recipient's mailbox is full, or this sender's messages already fill 25% of that mailbox, which is the limit for one sender.", $ref: "#/components/responses/MailboxFull" }
         default: { $ref: "#/components/responses/Problem" }
 
   /v1/reports:
@@ -3486,7 +3498,7 @@ paths:
       responses:
         "200":
           description: >-
-            One page of reports, newest first. A page contains fewer reports if they are large. To get the next page, set `after` to the response's
+            One page of reports, newest first. If the reports are large, a page contains fewer of them. To get the next page, set `after` to the response's
             `next`, and continue until `end` is true.
           content:
             application/json:
@@ -3541,7 +3553,7 @@ paths:
                 conversation: { $ref: "#/components/schemas/Conversation" }
                 "on": { type: boolean }
                 id: { $ref: "#/components/schemas/MessageId" }
-                draft: { type: string, description: "The full text so far of the message that `id` identifies. At most 32 KiB." }
+                draft: { type: string, description: "A draft, which is the text of a message that is still being written. Send the complete text so far, at most 32 KiB. Set `id` to the id that the finished message will have." }
             example: { from: shop, conversation: { user: bob }, "on": true }
       responses:
         "204": { description: "The request is accepted. This does not mean that any device received it." }
@@ -3747,7 +3759,7 @@ paths:
       tags: [server]
       operationId: serverDeleteGroup
       summary: Delete a group
-      description: The call can also erase the history of a closed group, or of a group whose last member has left.
+      description: The server keeps a group's history after the group is closed, or after its last member leaves. You can also use this call to erase such a history.
       security: [{ apiKey: [] }]
       responses:
         "204": { description: "The group is deleted." }
@@ -3766,7 +3778,7 @@ paths:
       operationId: serverCloseGroup
       summary: Close a group
       description: >-
-        Closing makes a group read-only, and removes the group from its members' lists. The members and the backend can still read the group's
+        Closing makes a group read-only, and removes the group from its members' chat lists. The members and the backend can still read the group's
         history. The call is safe to retry.
       security: [{ apiKey: [] }]
       responses:
@@ -3815,8 +3827,8 @@ paths:
       operationId: serverAddMembers
       summary: Add several members
       description: >-
-        The call adds each user in the same way as `PUT .../members/{user}`, but a group produces only one event for all of the users. After a 429 or
-        503, some of the users may already have been added. Retry the call to add the rest.
+        The call adds each user in the same way as `PUT .../members/{user}`, but a group's members receive a single event that lists all of the added
+        users. After a 429 or 503, some of the users may already have been added. Retry the call to add the rest.
       security: [{ apiKey: [] }]
       requestBody:
         required: false
@@ -3870,7 +3882,7 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such group or user.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "The causes are the same as for `setMember`.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "The causes are the same as for `PUT /v1/groups/{group}/members/{user}`.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -4045,8 +4057,8 @@ paths:
       operationId: serverReadGroupHistory
       summary: Read a page of a group's complete history
       description: >-
-        The result does not depend on who is a member, and includes messages that members have cleared from their own view. If the `history` setting
-        is disabled, the server reads the pages from the group's log.
+        The result is not limited to what any one member can see. It includes messages that members have cleared from their own view. If the `history`
+        setting is disabled, the call returns only the messages that are still in the group's log.
       security: [{ apiKey: [] }]
       parameters:
         - { name: limit, in: query, description: The maximum number of messages in the page. Edits and reactions do not count towards this limit., schema: { type: integer, minimum: 1, maximum: 256, default: 50 } }
@@ -4232,7 +4244,7 @@ paths:
       tags: [node]
       operationId: servingz
       summary: Probe for load balancers
-      description: Unlike `/readyz`, this probe still returns 200 when some shards, but not all, have no leader.
+      description: This probe tolerates shards without a leader, as long as at least one shard has a leader. `/readyz` does not.
       security: []
       responses:
         "200": { $ref: "#/components/responses/Status" }
@@ -4254,15 +4266,15 @@ components:
       type: apiKey
       in: query
       name: signature
-      description: The signature in the URL that `createMediaLink` returns. Use that URL unchanged.
+      description: The signature in the URL that `POST /v1/media/{id}/links` returns. Use that URL unchanged.
 
   parameters:
     RemoveMedia:
       name: media
       in: query
       description: >-
-        Also deletes the files that the message refers to, if the message's author uploaded them. The call returns 409 if the server no longer knows
-        which files these are.
+        Also deletes the files that the message refers to, if the message's author uploaded them. The call returns 409 if the server no longer knows which
+        files the message refers to.
       schema: { type: boolean, default: false }
     Uploader: { name: user, in: query, required: true, description: The user who owns the uploads., schema: { $ref: "#/components/schemas/UserId" } }
     MediaPath:
@@ -4280,8 +4292,8 @@ components:
       in: path
       required: true
       description: >-
-        A user id. Except in a GET request, it must be your own id. In the ids `.` and `..`, escape each dot as `%2E`. Browsers undo that escaping, so
-        in a browser add the prefix `user:` instead, as in `user:..`. The prefix works with any id.
+        A user id. Except in a GET request, it must be your own id. If the id is `.` or `..`, escape each dot as `%2E`. Browsers undo that escaping. In a
+        browser, add the prefix `user:` instead, as in `user:..`. The prefix works with any id.
       schema: { $ref: "#/components/schemas/UserId" }
     GroupPath:
       name: group
@@ -4307,11 +4319,11 @@ components:
                   properties:
                     conversation: { $ref: "#/components/schemas/Conversation" }
                     time: { type: string, format: uint64, description: The time of the last message. }
-                    order: { type: string, format: uint64, description: "Mark the conversation as read up to this `order` to reset `unread` to 0." }
+                    order: { type: string, format: uint64, description: "The `order` to pass to `POST /v1/messages/read` if you want to reset `unread` to 0." }
                     readUpTo: { type: string, format: uint64, description: "The `order` up to which the user has read. Absent if the value is 0." }
                     unread: { type: integer, minimum: 0 }
                     muted: { type: boolean }
-                    mutedUntil: { type: string, format: date-time, description: When the mute expires. Absent if the mute never expires. }
+                    mutedUntil: { type: string, format: date-time, description: The mute's expiry time. Absent if the mute never expires. }
                     accepted: { type: boolean, description: True if the user has read or sent a message in this direct chat. }
                     last: { $ref: "#/components/schemas/HistoryFrame", description: "The newest message, with its edit applied. Present only if history is enabled." }
                     name: { type: string, description: "The name of the user or group. Present only if you set `details`." }
@@ -4411,8 +4423,8 @@ components:
           schema: { $ref: "#/components/schemas/Problem", properties: { status: { const: 426 }, code: { const: invalid_argument } } }
     Locked:
       description: >-
-        The failure is temporary. Keep the upload, and retry later. The server returns this status instead of 429 or 503, because tus clients do not
-        resume an upload after those statuses.
+        The failure is temporary. Keep the upload, and retry later. The server returns this status instead of 429 or 503, because tus clients do not resume
+        an upload after those statuses.
       headers: { Retry-After: { $ref: "#/components/headers/RetryAfter" } }
       content:
         application/problem+json:
@@ -4447,7 +4459,7 @@ components:
       schema: { type: string, pattern: "^Bearer " }
     Location: { description: "The path of the new resource. If the server runs behind a path prefix, the path can be relative to the request's URL.", required: true, schema: { type: string, pattern: "(^|/v1/(server/)?)(media|uploads)/" } }
     ETag: { description: "The file's SHA-256 hash, in double quotes.", required: true, schema: { type: string, pattern: '^"[0-9a-f]{64}"$' } }
-    CacheControl: { description: "For a signed link, the header has `public` and `s-maxage=0`. For a request with a token, the header has `private`, and also `no-store` if the request asked for `no-store`.", required: true, schema: { type: string, pattern: "(immutable|no-store)$" } }
+    CacheControl: { description: "For a signed link, the header has `public` and `s-maxage=0`. For a request with a token, the header has `private`. If that request asked for `no-store`, the header also has `no-store`.", required: true, schema: { type: string, pattern: "(immutable|no-store)$" } }
     AccelExpires: { description: "Makes nginx revalidate its cached response to a signed link.", schema: { type: string, enum: ["@1"] } }
     ContentDisposition: { description: "Includes the file's name. The disposition is `inline` for raster images, audio and video.", required: true, schema: { type: string } }
     ContentSecurityPolicy: { required: true, schema: { type: string, pattern: sandbox } }
@@ -4455,7 +4467,7 @@ components:
     ContentRange: { schema: { type: string, pattern: "^bytes " } }
     TusVersion: { required: true, schema: { type: string, enum: ["1.0.0"] } }
     UploadOffset: { description: The number of bytes that are synced to disk., required: true, schema: { type: integer, minimum: 0 } }
-    UploadExpires: { description: "When the upload expires if it is not changed again, as an HTTP date.", required: true, schema: { type: string } }
+    UploadExpires: { description: "The time at which the upload expires unless it is changed again. The value is an HTTP date.", required: true, schema: { type: string } }
     RookeryMediaId: { description: The file's media id. Present once the file is synced to disk on a majority of the nodes that store it., schema: { $ref: "#/components/schemas/MediaId" } }
 
   schemas:
@@ -4547,15 +4559,15 @@ components:
               id: { $ref: "#/components/schemas/MessageId" }
               kind: { $ref: "#/components/schemas/Kind" }
               payload: { $ref: "#/components/schemas/Bytes" }
-              matches: { type: boolean, x-tristate: true, description: "True if the server's own copy confirmed, at the time of the report, that the reported user wrote this message. Absent if the server had no plaintext copy." }
-        notice: { type: string, description: "A notice that the messages were supplied by the reporter, and are not proof." }
+              matches: { type: boolean, x-tristate: true, description: "When the report was filed, the server compared this message with its own copy. True if that copy confirmed that the reported user wrote the message. Absent if the server had no plaintext copy." }
+        notice: { type: string, description: "A warning that the reporter supplied these messages, so they do not prove what the reported user wrote." }
     PrekeyCounts:
       type: object
       required: [counts]
       properties:
         counts:
           type: object
-          description: The number of one-time keys of each kind. A kind is omitted if the device has no key of that kind at all.
+          description: The number of one-time keys of each kind. A kind is omitted if the device has neither a one-time key nor a last-resort key of that kind.
           additionalProperties: { type: integer, minimum: 0 }
     DeviceKeyList:
       type: object
@@ -4572,8 +4584,8 @@ components:
         hidden:
           type: array
           description: >-
-            The users whose keys are hidden from the caller by the server's rules. These users are also listed in `onceHadKeys` and `hadKeys`.
-            Returned only by `POST /v1/identities`.
+            The users whose keys the caller may not see, because of the rules that the operator has set for users. These users are also listed in
+            `onceHadKeys` and `hadKeys`. Returned only by `POST /v1/identities`.
           items: { $ref: "#/components/schemas/UserId" }
         devices:
           type: array
@@ -4622,7 +4634,7 @@ components:
         name: { type: string }
         createdAt: { type: string, format: date-time }
         banned: { type: boolean }
-        bannedUntil: { type: string, format: date-time, description: When the ban expires. Present only for a temporary ban. }
+        bannedUntil: { type: string, format: date-time, description: The ban's expiry time. Present only for a temporary ban. }
     AccountDetails:
       type: object
       required: [user, name, createdAt, banned, hasPassword, devices, mailboxEntries, mailboxBytes, groups, blocks]
@@ -4635,7 +4647,7 @@ components:
         data: { $ref: "#/components/schemas/Data" }
         createdAt: { type: string, format: date-time }
         banned: { type: boolean }
-        bannedUntil: { type: string, format: date-time, description: When the ban expires. Present only for a temporary ban. }
+        bannedUntil: { type: string, format: date-time, description: The ban's expiry time. Present only for a temporary ban. }
         hasPassword: { type: boolean }
         mailboxEntries: { type: integer }
         mailboxBytes: { $ref: "#/components/schemas/Number64" }
@@ -4662,7 +4674,7 @@ components:
         device: { $ref: "#/components/schemas/DeviceId" }
         token: { type: string }
         expiresAt: { type: string, format: date-time }
-        refreshToken: { type: string, description: "Returned only once, at login. A device without a refresh token gets one the first time that it renews its token with a password or an issuer token." }
+        refreshToken: { type: string, description: "Returned only once for each device, normally at login. If a device has no refresh token yet, it gets one when it next renews its token with a password or an issuer token." }
         serverId: { type: string, description: "Identifies this server, and stays the same after a restore. A backend should pass the value on to the client." }
     Privacy:
       type: object
@@ -4695,7 +4707,7 @@ components:
         online: { type: boolean }
         lastSeen: { type: string, format: date-time }
         privacy: { $ref: "#/components/schemas/Privacy" }
-        firstDevice: { type: integer, minimum: 2, description: "The id of this account's first device. Returned by `GET /v1/users/{id}` if an earlier account had the same user id. Messages from lower device ids were sent by an earlier account." }
+        firstDevice: { type: integer, minimum: 2, description: "The id of this account's first device. Returned by `GET /v1/users/{id}` if an earlier account had the same user id. If a message from this user id has a lower device id, an earlier account sent it." }
     Send:
       type: object
       additionalProperties: false
@@ -4708,8 +4720,8 @@ components:
         payloads:
           type: array
           description: >-
-            A separate payload for each device, as an alternative to `payload`. The list must contain exactly the recipient's devices and your other
-            devices. The payloads can be at most 256 KiB in total. Not supported in groups.
+            A separate payload for each device, as an alternative to `payload`. The list must have one item for each of the recipient's devices and each of
+            your other devices, and no other items. The payloads can be at most 256 KiB in total. Not supported in groups.
           items:
             type: object
             additionalProperties: false
@@ -4725,7 +4737,7 @@ components:
         push: { type: string, enum: [NONE, NORMAL, URGENT] }
         epoch: { $ref: "#/components/schemas/SendEpoch" }
         timer: { $ref: "#/components/schemas/SendTimer" }
-        knownDevice: { $ref: "#/components/schemas/DeviceId", description: "The id of a current or former device of the recipient. If the user id now belongs to a newer account, the send fails with 404. Not supported in groups." }
+        knownDevice: { $ref: "#/components/schemas/DeviceId", description: "The id of a current or former device of the recipient. It identifies the account that you mean to reach. If that account was deleted and a new account has the same user id, the send fails with 404. Not supported in groups." }
     Sent:
       type: object
       required: [id, conversation, order, time]
@@ -4812,10 +4824,10 @@ components:
         kind: { $ref: "#/components/schemas/Kind" }
         replyTo: { $ref: "#/components/schemas/MessageId" }
         removedBy: { type: string, description: "The user who removed the message, or `*` if the backend removed it. Present only in a `delete` that the server generated." }
-        expires: { $ref: "#/components/schemas/Number64", description: "When the sender's `ttl` expires, in the same format as `time`. Present only for a message in a mailbox." }
-        firstDevice: { type: integer, minimum: 2, description: "The id of the first device of the sender's account. Present only in a direct message from device 0, and only if an earlier account had the same user id." }
+        expires: { $ref: "#/components/schemas/Number64", description: "The time at which the message expires because of the `ttl` that its sender set. The format is the same as for `time`. Present only for a message in a mailbox." }
+        firstDevice: { type: integer, minimum: 2, description: "The id of the first device of the sender's account. Present only in a direct message that was sent through the server API (device 0), and only if an earlier account had the sender's user id." }
         lifetime: { $ref: "#/components/schemas/Lifetime" }
-        mentions: { type: array, maxItems: 64, items: { type: string }, description: "The ids of the mentioned users, or a marker that the server adds. The marker `*key` means that the message bypassed the before-send hook or the server's rules because it was sent as an encryption key. The marker `*restricted` means that the message is encrypted, and that its sender is allowed only to react and delete." }
+        mentions: { type: array, maxItems: 64, items: { type: string }, description: "The ids of the mentioned users, or a marker that the server adds. The marker `*key` means that the message claims to carry an encryption key, and therefore bypassed the before-send hook or the operator's rules for users. Never display such a message. The marker `*restricted` means that the sender may send only reactions and deletions. The server cannot check this in an encrypted message, so the receiver must drop a marked message of any other type." }
         payload: { $ref: "#/components/schemas/Bytes", description: "The payload. If the sender provided a separate payload for each device, this is the payload for this device." }
     Receipt:
       type: object
@@ -4827,7 +4839,7 @@ components:
         seq: { $ref: "#/components/schemas/Number64" }
         conversation: { $ref: "#/components/schemas/Conversation" }
         by:
-          description: The user who received or read the messages. A group id stands for all other members of that group.
+          description: The user who received or read the messages. If the value is a group id, the receipt is from all of the group's other members.
           oneOf: [{ $ref: "#/components/schemas/UserId" }, { $ref: "#/components/schemas/GroupId" }]
         deliveredUpTo: { $ref: "#/components/schemas/Number64" }
         readUpTo: { $ref: "#/components/schemas/Number64" }
@@ -4935,16 +4947,16 @@ components:
 
     SendTimer:
       description: >-
-        If an encrypted payload sets the disappearing-message timer, pass the timer's duration in seconds here. The server records the value in the
-        group's `timers`. The field is ignored unless `epoch` is also set.
+        If an encrypted payload sets the disappearing-message timer, pass the timer's duration in seconds here. The server cannot read that payload, so it
+        records this value in the group's `timers`. The field is ignored unless `epoch` is also set.
       type: integer
       format: int64
       minimum: 0
       maximum: 4294967295
     Lifetime:
       description: >-
-        The chat's disappearing-message timer at the time when the server accepted a plaintext message. Absent if the chat has never had a timer.
-        Messages that are read from the history do not have this field.
+        The disappearing-message timer that the chat had when the server accepted this message. Only plaintext messages have this field. Absent if the chat
+        has never had a timer. Messages that are read from the history do not have this field.
       type: object
       required: [time]
       additionalProperties: false
@@ -4975,7 +4987,7 @@ components:
       properties:
         user: { $ref: "#/components/schemas/UserId" }
         role: { $ref: "#/components/schemas/Role" }
-        epoch: { $ref: "#/components/schemas/Number64", description: "The group's epoch when this member joined, or when the member's devices or keys last changed or may have changed. Present only in an encrypted group." }
+        epoch: { $ref: "#/components/schemas/Number64", description: "The group's `epoch` at the latest change that concerns this member. Joining counts as a change, and so does any actual or possible change to the member's devices or keys. Present only in an encrypted group." }
     Group: { allOf: [{ $ref: "#/components/schemas/GroupWithoutRole" }, { required: [role] }] }
     PastVisible:
       type: boolean
@@ -5005,7 +5017,7 @@ components:
         role: { $ref: "#/components/schemas/Role", description: Your role in the group. A backend has no role. }
         notAdded:
           type: array
-          description: The requested users who are not members. Returned only by a call that creates a group, including a retry of that call.
+          description: The users from the request's `members` who are not in the group. Returned only by a call that creates a group, including a retry of that call.
           items: { $ref: "#/components/schemas/NotAdded" }
     NotAdded:
       type: object
@@ -5016,8 +5028,8 @@ components:
           type: string
           enum: [not_found, permission_denied, failed_precondition, rate_limited]
           description: >-
-            The error code for adding this user. When a call to create a group is retried, the code is present only if the call uses a group key and
-            the user still cannot be added.
+            The error code that explains why this user was not added. If you retry a call that creates a group, the response normally omits the code. It
+            includes the code only if the call uses a group key and the user still cannot be added.
         reason: { type: string, examples: [too_many_groups, privacy, start_chats, strangers] }
     GroupSettings:
       type: object
@@ -5037,7 +5049,7 @@ components:
       description: A change to a group. The event has one of the fields `created`, `added`, `removed`, `roleChanged`, `updated` and `deleted`.
       required: [group, time]
       properties: &groupEvent
-        channel: { type: boolean, description: "True if the group is a channel. A channel's event in a user's mailbox concerns only that user, and has no `order`. All other group events have an `order`." }
+        channel: { type: boolean, description: "True if the group is a channel. If a channel event arrives in a user's mailbox, the event concerns only that user, and has no `order`. All other group events have an `order`." }
         seq: { $ref: "#/components/schemas/Number64" }
         group: { $ref: "#/components/schemas/GroupId" }
         order: { $ref: "#/components/schemas/Number64" }
@@ -5113,7 +5125,7 @@ components:
               payload: { $ref: "#/components/schemas/Bytes" }
         replyTo: { $ref: "#/components/schemas/MessageId" }
         media: { $ref: "#/components/schemas/SendMedia" }
-        mentions: { type: array, maxItems: 64, items: { type: string }, description: "The ids of the mentioned users, or a marker that the server adds. The marker `*key` means that the message bypassed the before-send hook or the server's rules because it was sent as an encryption key. The marker `*restricted` means that the message is encrypted, and that its sender is allowed only to react and delete." }
+        mentions: { type: array, maxItems: 64, items: { type: string }, description: "The ids of the mentioned users, or a marker that the server adds. The marker `*key` means that the message claims to carry an encryption key, and therefore bypassed the before-send hook or the operator's rules for users. Never display such a message. The marker `*restricted` means that the sender may send only reactions and deletions. The server cannot check this in an encrypted message, so the receiver must drop a marked message of any other type." }
         removedBy: { type: string }
     WebhookReceipt:
       type: object
@@ -5161,7 +5173,7 @@ components:
       properties:
         state: { type: string, enum: [RUNNING, DONE] }
         removed: { type: integer, minimum: 0, description: "The number of messages, reactions, status posts and files removed so far. After a crash, the number can be too low." }
-        warning: { type: string, description: "Present if an earlier account had the same user id. The purge does not remove the earlier account's messages." }
+        warning: { type: string, description: "A warning that an earlier account had the same user id, and that the purge does not remove that account's messages. Absent if there was no such account." }
     FileName: { type: string, pattern: '^[^\x00-\x1f\x7f-\x9f]*$', description: "A file name, which must not contain control characters. The server shortens a long name to 255 bytes, and keeps the extension." }
     Sha256: { type: string, pattern: "^[0-9A-Fa-f]{64}$" }
     Media:
