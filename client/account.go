@@ -46,8 +46,9 @@ func (c *Client) checkLostDevice(ctx context.Context, m *core.Machine) error {
 	return c.askIfUnlinked(ctx, get)
 }
 
-// checkUnlinkedSource runs after checkOwner fails, because a backend cannot get a token for an unlinked device. It returns the
-// server's refusal if the device is unlinked, and otherwise nil.
+// checkUnlinkedSource returns the server's refusal if the device is unlinked, and otherwise nil. Call it after
+// checkOwner fails: checkOwner needs a token from the token source, and a backend cannot get a token for an unlinked
+// device.
 func (c *Client) checkUnlinkedSource(ctx context.Context, m *core.Machine, failure error) error {
 	if c.cfg.TokenSource == nil || errors.Is(failure, ErrOtherUser) {
 		return nil

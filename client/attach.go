@@ -63,23 +63,24 @@ type Attachment struct {
 //
 // A JPEG, PNG or WebP image is rotated according to its EXIF orientation, and re-encoded as a JPEG or PNG of
 // at most 15 MiB. It is reduced to 2,048 pixels on its long side. A panorama or a long screenshot
-// keeps up to 1,080 on its short side, and 30,000 on its long side. The thumbnail has 128 pixels a side.
-// The ICC profile is kept without its texts. PNG's colour chunks are kept too.
+// keeps up to 1,080 pixels on its short side, and 30,000 on its long side. The thumbnail has 128 pixels a side.
+// The ICC profile is kept without its text tags. PNG's colour chunks are kept too.
 // CMYK becomes sRGB, and an HDR gain map is lost.
 // An animation, or a still GIF that needs no resizing, loses only its metadata.
 // All this also applies if Kind is set to KindVideo or KindAudio.
 //
 // An image gets [ErrBadImage] if it is damaged, is larger than 128 MiB, or needs more than 1 GiB to
-// decode. So does a JPEG with arithmetic coding or 12 bits. A client converts one image at a time.
-// A JPEG of 108 megapixels takes about 175 MB besides its file, and a progressive JPEG five times as much.
+// decode. So does a JPEG with arithmetic coding or 12-bit samples. A client converts one image at a time.
+// Converting a JPEG of 108 megapixels takes about 175 MB of memory in addition to the file. A progressive JPEG takes
+// five times as much.
 //
 // # Other photos and recordings
 //
 // A HEIC or AVIF photo is sent as a document with the same pixels. Its EXIF, its XMP and a motion
 // photo's video are overwritten. MP4, M4A, 3GP and QuickTime files keep their picture and sound,
 // and any coordinates that a camera has written into the picture or sound.
-// Their tags (including a song's title and cover), vendor data, subtitles, metadata tracks
-// and data that no track refers to are overwritten.
+// The following parts are overwritten: tags (including a song's title and cover), vendor data, subtitles, metadata
+// tracks, and data that no track refers to.
 // A file of these formats that cannot be parsed gets [ErrMayHoldLocation].
 //
 // The following files also get that error, unless Kind is KindDocument:
@@ -91,8 +92,8 @@ type Attachment struct {
 // # Transfers
 //
 // Above 128 KiB an upload uses tus. It resumes within the call, but not after a restart of the program.
-// A download resumes by ranges. Uploads and downloads try the next node after an error or 45 s without a byte, and
-// fail after seven rounds without progress.
+// A download resumes with HTTP range requests. Uploads and downloads try the next node after an error or 45 s without a
+// byte, and fail after seven rounds without progress.
 func (c *Client) Attach(ctx context.Context, to Conversation, a Attachment) (Draft, error) {
 	if err := to.check("send.to"); err != nil {
 		return Draft{}, fmt.Errorf("client: upload: %w", err)

@@ -18,7 +18,8 @@ const (
 	groupCheckTimeout = 5 * time.Second
 )
 
-// work passes a conversation's due task to the handler. If the task is queued behind head, head is tried first.
+// work passes a conversation's due task to the handler. If head is not nil, it is a failing task that is queued ahead
+// of due, and it is tried first.
 func (b *bot) work(head, due *task) {
 	conv, succeededAt := due.Message.Conversation, b.queue.lastSuccess()
 	if b.queue.lacksTimers(conv) {
@@ -76,8 +77,9 @@ func (b *bot) attempt(t *task) (replies []string, isDone bool) {
 	return replies, err == nil
 }
 
-// hasLostGroup reports whether a handler failed with a refusal in a group that is closed, is deleted or has removed the bot. Such
-// a handler may always fail before it tries to reply.
+// hasLostGroup reports whether a handler failed because the group is closed, is deleted or has removed the bot.
+// Checking for a refused reply is not enough, because the server may refuse another request of the handler before the
+// handler replies.
 func (b *bot) hasLostGroup(conv Conversation, failure error) bool {
 	isGone := func(err error) bool { return errors.Is(err, ErrNotFound) || errors.Is(err, ErrPermissionDenied) }
 	refusal, ok := errors.AsType[*Error](failure)

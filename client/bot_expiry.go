@@ -22,7 +22,7 @@ func isDeletionOrTimer(m *Message) bool {
 
 func isEncryptedDirect(m *Message) bool { return m.Protection != Plain && m.Conversation.User != "" }
 
-// apply applies a deletion, or records a direct chat's timer.
+// apply handles a message that deletes another message or sets a direct chat's disappearing timer.
 func (q *queue) apply(m *Message) {
 	if !isDeletionOrTimer(m) {
 		return
@@ -52,7 +52,8 @@ func (q *queue) apply(m *Message) {
 	}
 }
 
-// notedTimer returns the timer of a message in an encrypted direct chat, or nil.
+// notedTimer returns the disappearing timer that this device has recorded for a message's time, or nil. Only encrypted
+// direct chats have such records.
 func (q *queue) notedTimer(m *Message) (seconds *uint32) {
 	if isEncryptedDirect(m) && !isDeletionOrTimer(m) {
 		q.client.inspect(func(machine *core.Machine) { seconds = machine.DirectTimer(m.Conversation.User, uint64(m.Time)) })
@@ -90,7 +91,8 @@ func (q *queue) isLive(t *task) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if t.isStored() {
-		// The response to the bot's own timer change can arrive after a later message.
+		// Look up the timer again. If the bot itself changed the timer, the server's confirmation can arrive after a
+		// message to which the new timer applies.
 		if seconds := q.notedTimer(t.Message); seconds != nil {
 			q.setTimer(t, *seconds)
 		}

@@ -11,8 +11,8 @@ const (
 	shortestBackoff = time.Second
 	longestBackoff  = 15 * time.Minute
 
-	// An outage and a poison message look alike until the handler succeeds for another message. A bot without other traffic
-	// treats a message as poison once it has been failing for this long.
+	// A poison message is one for which the handler always fails. It looks like an outage until the handler succeeds
+	// for another message. Without such a success, a message counts as poison once it has been failing for this long.
 	longestHold = time.Hour
 	// A full queue may drop a message that has been failing for this long, if other messages succeed after that time.
 	poisonRetention = 24 * time.Hour
@@ -21,7 +21,8 @@ const (
 // task is a message that is not done yet. The exported fields are stored.
 type task struct {
 	Message *Message `json:"message"`
-	// Replies are the ids of the replies already sent. They are stored because retries outlast the server's deduplication.
+	// Replies are the ids of the replies already sent. They are stored because a retry can come after the server has
+	// forgotten these ids, and would then send duplicates.
 	Replies []string `json:"replies,omitempty"`
 	// Since is the time of the first failure.
 	Since time.Time `json:"since,omitzero"`
@@ -69,7 +70,7 @@ type queue struct {
 
 func identityOf(m *Message) string { return m.Conversation.String() + " " + m.From.User + " " + m.ID }
 
-// add queues a message that the core has handed out.
+// add queues a message that the bot has fetched from package core.
 func (q *queue) add(m *Message, ticket uint64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -122,7 +123,8 @@ func (q *queue) next(mayRetry bool) (head, due *task) {
 	if len(q.running) >= botHandlers {
 		return nil, nil
 	}
-	// Retries and a sender's additional conversations share half of the handlers, so that the other half remains available.
+	// At most half of the handlers may run retries, or messages whose sender already occupies a handler. The other half
+	// remains available for new messages from other senders.
 	senders, shared := map[string]bool{}, 0
 	for _, t := range q.running {
 		if t.hasFailed() || senders[t.sender()] {
@@ -202,7 +204,9 @@ func (q *queue) succeed(t *task, began time.Time) {
 	q.remove(t)
 }
 
-// fail schedules a retry after half the time for which the task has been failing. succeededAt was read before the attempt.
+// fail schedules a retry. The delay is half of the time since the task's first failure. succeededAt is the value of
+// lastSuccess from before the attempt, so that an outage that ends during the attempt does not make the task count as
+// poison.
 func (q *queue) fail(t *task, replies []string, succeededAt time.Time, timeToLive time.Duration) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -121,7 +121,8 @@ func TestBotOutlastsAnOutageInOrder(t *testing.T) {
 	})
 }
 
-// A user who keeps writing must not make the bot call a failing service, or repeat a side effect, for each message.
+// New messages must not each trigger a retry. Every retry calls the failing service again, and may repeat a side
+// effect.
 func TestNewMessagesCauseOneRetryPerSecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := startOutageBot(t, linked(t), answeringREST())
@@ -137,7 +138,8 @@ func TestNewMessagesCauseOneRetryPerSecond(t *testing.T) {
 	})
 }
 
-// No later message is tried until there is evidence that the handler works. So the order is kept whenever the outage ends.
+// No later message is tried until there is evidence that the handler works. So the messages stay in order, no matter
+// when the outage ends.
 func TestOutageKeepsTheOrderWheneverItEnds(t *testing.T) {
 	for attempts := range int64(16) {
 		synctest.Test(t, func(t *testing.T) {
@@ -172,7 +174,8 @@ func TestPoisonMessagesLetOthersPass(t *testing.T) {
 	})
 }
 
-// A bot with a single conversation never sees another message succeed.
+// With a single conversation, no other message can succeed and show that the failing message is poison. Only the time
+// limit unblocks the conversation.
 func TestPoisonMessageHoldsItsConversationForAnHourAtMost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := startOutageBot(t, linked(t), answeringREST())
@@ -460,7 +463,7 @@ func TestBotBehindAProxyThatRefusesUploads(t *testing.T) {
 	})
 }
 
-// answeringREST answers the call with which a bot looks for other copies.
+// answeringREST answers the request that a bot makes to detect other running instances of itself.
 func answeringREST() fakeREST {
 	return fakeREST{"GET /v1/devices": func(string) (int, string) { return http.StatusOK, "{}" }}
 }
@@ -485,7 +488,8 @@ func TestBotLeavesStalledRepliesQueued(t *testing.T) {
 	})
 }
 
-// A full mailbox can outlast any number of messages, so their replies must neither fill the outbox nor be lost.
+// A user can send any number of messages while their own mailbox is full. The bot's replies must neither fill the
+// outbox nor be lost.
 func TestFullMailboxHoldsOnlyItsConversation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, seen := newFakeServer(t), &notes{}

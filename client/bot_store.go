@@ -121,9 +121,10 @@ func (q *queue) store(t *task) bool {
 	return true
 }
 
-// victim returns the task to drop from a full queue, or nil. If the largest sender has a poison message and fills 10% of the
-// queue, that sender's newest message is dropped, so that a flood evicts no other sender's messages. Otherwise the oldest
-// expendable task is dropped.
+// victim returns the task to drop from a full queue, or nil. It first considers the sender whose messages take the most
+// space. If they fill at least 10% of the queue and include a poison message, victim picks that sender's newest
+// message, so that a flood evicts no other sender's messages. Otherwise it picks the oldest task that has isExpendable
+// set.
 func (q *queue) victim() *task {
 	largest := slices.Max(slices.Collect(maps.Values(q.sizes)))
 	var newest, oldest *task
@@ -148,8 +149,8 @@ func (q *queue) victim() *task {
 }
 
 // ack acknowledges the messages that are done. A stored message remains unacked until a later message is done, or until the core
-// nears its limit of unacked events. So if the handler fails for all messages, redeploying the bot without its store loses no
-// message.
+// nears its limit of unacked events. The delay protects a bot whose handler fails for all messages: if the bot is
+// redeployed without its store, the server delivers the messages again.
 func (q *queue) ack(isCrowded bool) {
 	var unacked []*task
 	for _, t := range q.unacked {

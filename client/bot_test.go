@@ -151,7 +151,8 @@ func TestBotBounds(t *testing.T) {
 	}
 }
 
-// A failing handler is logged and retried, and its reply is not sent again. A displaced bot ends with an error.
+// A failing handler is logged and retried, and its reply is not sent again. A bot ends with an error when another
+// connection of the same device replaces its connection.
 func TestBotSurvivesItsHandler(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, log := newFakeServer(t), &notes{}
@@ -432,8 +433,8 @@ func TestBotRetriesAHandlerThatExceedsItsTimeout(t *testing.T) {
 	})
 }
 
-// One user makes handlers hang in many groups, and floods those groups. That user must not occupy all handlers, or all unacked
-// events.
+// One user makes handlers hang in many groups, and floods those groups. That user must not occupy all handlers, or use
+// up the limit of unacked events.
 func TestHungHandlersHoldUpNoOtherUser(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, seen := newFakeServer(t), &notes{}

@@ -37,8 +37,8 @@ type Message struct {
 	// Lifetime is the disappearing timer that was in effect when the message was written, or zero. It lets a device learn of a
 	// timer that it missed; docs/reference/content.md has the rules. A message from the history has no lifetime.
 	Lifetime Timer `json:",omitzero"`
-	// FirstDevice is set in a direct message from a backend, if an earlier account had the sender's user id. It is the first device of
-	// the current account.
+	// FirstDevice is set in a direct message from a backend, if an earlier account had the sender's user id. It is the
+	// number of the first device of the sender's current account, and so tells the two accounts apart.
 	FirstDevice uint32 `json:",omitempty"`
 }
 

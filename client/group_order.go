@@ -59,8 +59,8 @@ func (c *Client) unsentIDs(group string) (ids []string) {
 	return ids
 }
 
-// finishDeletions waits for encrypted deletions to reach the server's history and the former members. Only a current member can
-// request that.
+// finishDeletions waits until the deletions of encrypted messages have reached the server's history and the group's
+// former members. Call it before leaving a group, because the server accepts these requests only from a current member.
 func (c *Client) finishDeletions(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, deletionsWait)
 	defer cancel()

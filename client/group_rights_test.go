@@ -29,7 +29,8 @@ func adminsOnly(t *testing.T, n *node, encrypt bool) (alice, bob *client.Client,
 	return alice, bob, group, sent.ID
 }
 
-// Where only admins may send, a member votes and deletes, and does nothing else.
+// In a group where only admins may send, an ordinary member may still vote and delete messages, but may send nothing
+// else.
 func TestWhatAMemberMaySendWhereOnlyAdminsMay(t *testing.T) {
 	t.Parallel()
 	n, ctx := newNode(t), t.Context()

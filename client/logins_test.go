@@ -139,7 +139,7 @@ type loginStory struct {
 	failures atomic.Int32 // since the last start: source calls without a valid token, or else responses from the proxy
 }
 
-// run returns the last three cells of the line.
+// run executes the steps of one line of the table, and returns the results to compare with the line's last three cells.
 func (s *loginStory) run(steps []string) []string {
 	s.backend(http.MethodPut, "", "{}")
 	for _, step := range steps {

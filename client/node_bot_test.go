@@ -174,7 +174,8 @@ func TestBotObeysItsOwnTimer(t *testing.T) {
 	})
 }
 
-// The cipher encrypts for the devices of a new account with the same user id, so the server must refuse an encrypted reply too.
+// If the sender's account is deleted and a new account takes its user id, the bot encrypts its reply for the new
+// account's devices. The server must refuse that reply, as it does a plaintext reply.
 func TestEncryptedReplyMissesTheNextOwner(t *testing.T) {
 	t.Parallel()
 	n := newNode(t)

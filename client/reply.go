@@ -20,10 +20,12 @@ import (
 // Incoming is a message in one call of a bot's Handler.
 //
 // A reply's id is derived from the message and from the reply's position among the call's replies.
-// So a handler that runs again does not send its replies twice, and gets Sent.Duplicate, normally without an order.
+// So a handler that runs again does not send its replies twice. The result of a repeated reply has Sent.Duplicate set,
+// and its Order is normally 0.
 //
 // A direct reply goes only to the account that has sent the message, and never to a new account with the same user id.
-// If the mailbox is full or the conversation remains unavailable, the reply stays queued, and the call returns without an order.
+// If the mailbox is full or the conversation remains unavailable, the reply stays queued, and the call returns a result
+// whose Order is 0.
 type Incoming struct {
 	*Message
 	// Client is the bot's client, for all other calls.

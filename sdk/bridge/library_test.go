@@ -133,7 +133,7 @@ func FuzzCall(f *testing.F) {
 	})
 }
 
-// An operator tells the SDKs apart by the name in hello, unless the program sets its own name.
+// The client name in the hello frame tells an operator which SDK is connected, unless the program sets its own name.
 func TestClientName(t *testing.T) {
 	for text, want := range map[string]string{
 		`{"url":"http://h"}`:                                    "rookery-c/" + version.Number(),

@@ -87,7 +87,8 @@ test("no silent surprises", async (t) => {
     await look(ann, "hit");
     await search.fill("");
 
-    // Back at the first unread message, the mark follows the view. It would be beyond 60 by now if the jump had moved it.
+    // After scrolling back to the first unread message, the read mark advances with the view again. If the jump to the
+    // search result had moved the mark, it would already be beyond message 60.
     const before = readUpTo;
     await ann.message(`Note ${before}`).evaluate((element) => element.scrollIntoView());
     await until("the next screen's receipt", () => readUpTo > before);

@@ -22,8 +22,9 @@ func (m *Machine) BotRecords() map[string][]byte { return maps.Clone(m.inbox.bot
 // TimeToLive returns how long the server lets a message wait, or 0 if no welcome has said that.
 func (m *Machine) TimeToLive() time.Duration { return m.conn.timeToLive }
 
-// excused counts a bot's messages that are queued for full mailboxes, if the outbox is at its limit. These messages must not stop the
-// bot, which queues no further messages for those mailboxes.
+// excused returns how many queued messages do not count towards the outbox's limit. These are a bot's messages to full
+// mailboxes, which would otherwise block its replies to everyone else. The bot queues no further messages for those
+// mailboxes. excused returns 0 while the outbox is below its limit.
 func (o *outbox) excused() (n int) {
 	if !o.inbox.lending || o.undecided < o.env.cfg.QueueLimit {
 		return 0

@@ -8,8 +8,8 @@ import (
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 )
 
-// The server cannot see the timer of an encrypted direct chat. The device therefore records each timer change, for the messages
-// that a bot stores.
+// The server cannot see the timer of an encrypted direct chat. The device therefore records each timer change, so that
+// a bot knows when its stored messages must disappear.
 
 const (
 	keyBotTimer = KeyBot + "timer/" // + user: JSON of []timerChange, oldest first

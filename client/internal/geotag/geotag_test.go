@@ -33,7 +33,8 @@ func stripped(t *testing.T, data []byte) ([]byte, error) {
 	return whole, err
 }
 
-// No file makes Strip panic. The cases of the rules are in sdk/conformance/locations.txt, which package client runs.
+// No file makes Strip panic. The test cases for what Strip removes are in sdk/conformance/locations.txt, which package
+// client runs.
 func FuzzStrip(f *testing.F) {
 	f.Add(fixture(f, "photo.heic"))
 	f.Add(fixture(f, "route.mp4"))

@@ -52,7 +52,8 @@ func (f *file) hasLocationTag() bool {
 	return hasTag(text) || hasTag(upperText(ends, true)) // a value of one character looks like UTF-16 too
 }
 
-// upperText returns one character for each byte, with ASCII in upper case. It can narrow UTF-16 to ASCII.
+// upperText returns one character for each byte, with ASCII in upper case. If narrow is set, it drops the zero bytes
+// within UTF-16 text, so that the text reads as ASCII.
 func upperText(data []byte, narrow bool) string {
 	var text strings.Builder
 	for i, b := range data {

@@ -48,8 +48,8 @@ export class Bot implements Handler {
   readonly #running = new Map<Conversation, { task: Task; ended: Promise<void> }>();
   readonly #attempts = new Set<Attempt>();
   /**
-   * The offered messages. A message is `ready` once any deletion or timer in it has been applied to the store. It has a task unless the
-   * handler skips it.
+   * The messages that the inbox has passed to `offer`. If a message is a deletion or a timer change, it becomes `ready`
+   * only after it has been applied to the store. `task` is absent if the message is not for the handler.
    */
   readonly #offered = new WeakMap<StoredEvent, { ready: boolean; task?: Task }>();
   /** The conversations that are blocked because the recipient's mailbox is full. */
@@ -57,7 +57,7 @@ export class Bot implements Handler {
   /** The tail of the chain of steps that use the store. The steps run one at a time. */
   #steps: Promise<unknown> = Promise.resolve();
   #isSaving = false;
-  /** Whether an offer since the last tick contained an unfinished message that blocks the inbox. */
+  /** Whether a call of `offer` since the last tick found an unfinished message that blocks the inbox. */
   #isCrowded = false;
   #finishing: Promise<void> | undefined;
   #ended = false;
@@ -78,9 +78,10 @@ export class Bot implements Handler {
   }
 
   /**
-   * A stored message remains unacked until a later message is done, or until the missing acks would block the bot. So if the
-   * handler fails for all messages, redeploying the bot without its store loses no message. An encrypting client has already
-   * acked such a message.
+   * A stored message remains unacked until a later message is done, or until the missing acks would block the bot. The
+   * delay protects a bot whose handler fails for all messages: if the bot is redeployed without its store, the server
+   * delivers the messages again. A client that uses encryption lacks this protection, because it has already acked the
+   * messages.
    */
   offer(events: StoredEvent[]): StoredEvent | undefined {
     const { client, queue } = this.#parts;
@@ -180,7 +181,10 @@ export class Bot implements Handler {
     void this.#inTurn(save).then(wake);
   }
 
-  /** Retries and a sender's additional conversations share half of the handlers, so that the other half remains available. */
+  /**
+   * At most half of the handlers may run retries, or messages whose sender already occupies a handler. The other half
+   * remains available for new messages from other senders.
+   */
   #mayStart(task: Task): boolean {
     if (this.#running.has(task.message.conversation) || (hasFailed(task) && this.#parts.client.state.status !== "online")) return false;
     const senders = new Set([...this.#running.values()].flatMap(({ task }) => (hasFailed(task) ? [] : task.message.from.user)));

@@ -11,14 +11,16 @@ import { keys, timerRecord, type Store } from "./store.js";
 import type { Conversation, GroupTimer, Message } from "./types.js";
 
 const capacity = 64 << 20;
-/** The minimum size charged for a stored message, which also limits the number of messages. */
+/**
+ * Each stored message counts as at least this many bytes, so the queue's capacity also limits the number of messages.
+ */
 const smallestSize = 4 << 10;
 /** How many changes of a direct chat's timer are kept. */
 const timersKept = 16;
 const [shortestBackoff, longestBackoff] = [1000, 900_000];
 /**
- * An outage and a poison message look alike until the handler succeeds for another message. A bot without other traffic treats a message as
- * poison once it has been failing for this long.
+ * A poison message is one for which the handler always fails. It looks like an outage until the handler succeeds for
+ * another message. Without such a success, a message counts as poison once it has been failing for this long.
  */
 const longestHold = 3_600_000;
 /** A full queue may drop a message that has been failing for this long, if other messages succeed after that time. */
@@ -26,7 +28,10 @@ const poisonRetention = 86_400_000;
 
 interface Saved {
   message: Message;
-  /** The ids of the replies already sent. They are stored because retries outlast the server's deduplication. */
+  /**
+   * The ids of the replies already sent. They are stored because a retry can come after the server has forgotten these
+   * ids, and would then send duplicates.
+   */
   replies: string[];
   /** The time of the first failure. */
   since?: number;
@@ -51,7 +56,7 @@ export interface Task extends Saved {
   isDeleted?: boolean;
   /** A later message of the conversation has succeeded, so this task no longer blocks others. */
   isPassed?: boolean;
-  /** `mayPass` was true before the last failure. */
+  /** The message itself seems to have caused the last failure, rather than an outage. See `mayPass`. */
   isPoison?: boolean;
   /** See `poisonRetention`. */
   isExpendable?: boolean;
@@ -143,7 +148,11 @@ export class Queue {
     return this.#remove(task);
   }
 
-  /** Schedules a retry after half the time for which the task has been failing. `succeededAt` was read before the attempt. */
+  /**
+   * Schedules a retry. The delay is half of the time since the task's first failure. `succeededAt` is the value of
+   * `this.succeededAt` from before the attempt, so that an outage that ends during the attempt does not make the task
+   * count as poison.
+   */
   async fail(task: Task, replies: string[], succeededAt: number, timeToLive: number): Promise<void> {
     const isNews = !hasFailed(task) || replies.length > 0;
     const since = (task.since ??= Date.now());
@@ -173,7 +182,7 @@ export class Queue {
     }
   }
 
-  /** Applies a deletion, or records a direct chat's timer. */
+  /** Handles a message that deletes another message or sets a direct chat's disappearing timer. */
   async apply({ conversation, clock, from, content, replyTo, protection, removedBy }: Message): Promise<void> {
     const isTrusted = protection === undefined || protection === "encrypted";
     if (content.type === "timer" && isTrusted && !isGroup(conversation)) {
@@ -193,7 +202,8 @@ export class Queue {
 
   /** Looks up the timers of a conversation's stored messages. It calls `ask` if a timer must be fetched from the server. */
   async learnTimers(due: Task[], ask: () => Promise<GroupTimer[] | undefined>): Promise<void> {
-    // The response to the bot's own timer change can arrive after a later message.
+    // Look up the timers again. If the bot itself changed the timer, the server's confirmation can arrive after a
+    // message to which the new timer applies.
     for (const task of due) if (task.size > 0) await this.#setTimer(task, await this.#notedTimer(task.message));
     const unknown = due[0] ? this.#of(due[0].message.conversation).filter(({ size, timer }) => size > 0 && timer === undefined) : [];
     const timers = unknown.length > 0 && (await ask());
@@ -226,7 +236,7 @@ export class Queue {
     return task;
   }
 
-  /** Returns the size charged for the task. */
+  /** Writes a task to the store, and returns how many bytes of the queue's capacity the task uses. */
   async #write({ key, message, replies, since, timer }: Task): Promise<number> {
     const value = encodeRow({ message, replies, since, timer });
     await this.#store.write({ [key]: value }, true);
@@ -259,8 +269,9 @@ export class Queue {
   }
 
   /**
-   * If the largest sender has a poison message and fills 10% of the queue, that sender's newest message is dropped, so that a flood evicts
-   * no other sender's messages. Otherwise the oldest expendable task is dropped.
+   * First considers the sender whose messages take the most space. If they fill at least 10% of the queue and include a
+   * poison message, drops that sender's newest message, so that a flood evicts no other sender's messages. Otherwise
+   * drops the oldest task that has `isExpendable` set.
    */
   async #makeRoom(): Promise<boolean> {
     while (this.size >= capacity) {

@@ -18,7 +18,10 @@ interface NewDevice extends DeviceName {
 /** The record `former`. `reason` is that of the refusal which has ended the login. */
 export interface Former extends DeviceName {
   reason?: string;
-  /** The last tokens, kept unless the device is known to be unlinked. They are used to ask the server whether the chats may be kept. */
+  /**
+   * The last tokens, kept unless the device is known to be unlinked. They are used to ask the server whether the device
+   * was unlinked later, in which case its chats are erased.
+   */
   token?: string;
   refreshToken?: string;
 }
@@ -59,8 +62,9 @@ export function tokenPath({ serverId }: { serverId?: string }, reportLost: boole
 }
 
 /**
- * Asks whether the owner has since unlinked a device that the server had only lost, or whose token source had refused it. If there is no
- * response, the next `open` retries.
+ * Asks the server whether the store's previous device has been unlinked in the meantime. This applies if the device's
+ * login ended with `device_lost`, or with a refusal from its token source. If there is no response, the next `open`
+ * retries.
  */
 export async function checkLostDevice(http: Http, store: Store): Promise<void> {
   const former = await formerOf(store);

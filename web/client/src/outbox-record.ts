@@ -25,7 +25,10 @@ export interface OutboxRecord {
   error?: Problem;
 }
 
-/** Pins a bot's direct reply to the account that has or had this device. See `Send.known_device`. */
+/**
+ * The key of an option whose value is a device number. The server delivers a bot's direct reply only to the account
+ * that has or had that device. See `Send.known_device`.
+ */
 export const knownDevice = Symbol("knownDevice");
 
 export interface Pin {

@@ -149,7 +149,7 @@ export class Attempt {
     }
   }
 
-  /** Shows the growing text, and returns all of it. */
+  /** Concatenates the pieces, calls `show` with the text so far after each piece, and returns the complete text. */
   async #stream(pieces: Pieces, show?: (text: string) => void): Promise<string> {
     let text = "";
     try {

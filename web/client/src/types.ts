@@ -110,7 +110,10 @@ export interface Message extends Stamp {
   expires?: number;
   /** Reports a timer that this device may have missed. A message from the server's history has no lifetime. */
   lifetime?: Lifetime;
-  /** Set in a direct message from a backend, if an earlier account had the sender's user id. It is the first device of the current account. */
+  /**
+   * Set in a direct message from a backend, if an earlier account had the sender's user id. It is the number of the
+   * first device of the sender's current account, and so tells the two accounts apart.
+   */
   firstDevice?: number;
   /** Set if this message came as `unreadable` before. */
   replaces?: true;

@@ -32,7 +32,7 @@ function reportOf({ code, reason }: { code?: string; reason?: string } = {}): st
   return code === "unauthenticated" ? reason || code : "error";
 }
 
-/** Runs the steps of one line, and returns its last three cells. */
+/** Runs the steps of one line of the table, and returns the results to compare with the line's last three cells. */
 async function run(t: TestContext, steps: string[], user: string, server: Server, elsewhere: Server): Promise<string[]> {
   const store = memoryStore();
   let device: Credentials;
@@ -40,7 +40,8 @@ async function run(t: TestContext, steps: string[], user: string, server: Server
   let client: Client | undefined;
   let restore: () => Promise<void>;
   let [source, proxyStatus, report] = ["", 0, ""];
-  // Counted since the last start. A failure is a source call without a valid token, or else a response from the proxy.
+  // `start` resets these. `failures` counts the token source's calls that gave no valid token. Without a token source,
+  // it counts the responses that the proxy gave in place of the server.
   let [asked, failures, isElsewhere] = [false, 0, false];
   t.after(() => client?.close());
 

@@ -138,7 +138,8 @@ test("a read mark waits for drained, and is sent again if its connection breaks"
   const { open, pass } = setUp(t);
   const client = await open();
   client.read("bob", 3);
-  // A server that has lost a read mark closes the connection within 15 s.
+  // If the server fails to store a read mark, it closes the connection within 15 s. So the client resends the mark
+  // until a connection has stayed open for longer.
   for (const [expected, openForMs] of [[1, 0], [1, 15_000], [1, 30_000], [0, 0]] as const) {
     await socket().welcome();
     assert.deepEqual(socket().take("read"), []);

@@ -16,7 +16,7 @@ interface Measured {
   unanswered: Failure[];
 }
 
-/** Measures only on request, because each node runs a garbage collection and reads its store. */
+/** Measures only on request, because a measurement makes each node run a garbage collection and read its store. */
 export function Usage() {
   const [result, setResult] = useState<Result<Measured> & { time: number }>();
   const [measuring, setMeasuring] = useState(false);

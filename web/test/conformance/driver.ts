@@ -29,19 +29,21 @@
 //
 // # A bot
 //
-// The command run comes in place of open, and no command follows it. Its fields are url, user, password, store, encrypt
-// and failOn, and optionally downFile and timeoutMs, which is the timeout of run. The account may not exist, and the
-// node may be down. The driver answers {"ok": {}} at once, and calls its SDK's run. For each text, the handler:
+// The command `run` comes in place of `open`, and no command follows it. Its fields are url, user, password, store,
+// encrypt and failOn, and optionally downFile and timeoutMs (the handler's timeout). The account might not exist yet,
+// and the node might be down. The driver answers {"ok": {}} at once, and calls its SDK's `run`. For each text message,
+// the handler:
 //
-// 1. fails with the error the database is down, if downFile exists;
-// 2. prints the message event. For the text profile, it first fetches the sender's profile;
-// 3. for the process's first text hang, waits for its cancellation, prints the handler is cancelled to stderr, and never ends;
-// 4. replies with echo:  and the text, and waits for that. For the text stream, it passes the pieces echo, :  and
-//    stream, and for empty none;
-// 5. fails with the error the handler fails on purpose, if the text equals failOn.
+// 1. fails with the error "the database is down", if downFile exists;
+// 2. prints the message event. If the text is "profile", it first fetches the sender's profile;
+// 3. hangs, the first time that the process gets the text "hang". It waits until it is cancelled, prints
+//    "the handler is cancelled" to stderr, and never returns;
+// 4. replies with "echo: " followed by the text, and waits until the reply is sent. If the text is "stream", it streams
+//    the pieces "echo", ": " and "stream". If the text is "empty", it streams no pieces;
+// 5. fails with the error "the handler fails on purpose", if the text equals failOn.
 //
-// The SDK's log must reach stderr, and say for which message the handler has failed, and which is dropped. After SIGTERM
-// the driver exits with status 0, or 143 on the JVM. If run fails, it exits with status 1.
+// The SDK's log must reach stderr, and must identify each message that fails in the handler or is dropped. After
+// SIGTERM the driver exits with status 0, or 143 on the JVM. If `run` fails, the driver exits with status 1.
 //
 // # Events
 //

@@ -1,4 +1,5 @@
-// The scenario's part on a bot's failures: every SDK in $SDKS runs an echo bot that meets refusals, a hostile user, a hang and an outage.
+// The part of the conformance scenario that tests a bot's failures. Every SDK in $SDKS runs an echo bot, which must
+// cope with refused replies, a hostile user, a hung handler and an outage.
 
 import assert from "node:assert/strict";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
@@ -86,7 +87,10 @@ async function expectAnswers({ client, texts }: User, ...questions: string[]): P
   assert.deepEqual(texts.splice(0), questions.map((text) => `echo: ${text}`));
 }
 
-/** The ledger fails if the handler gets the message a second time. */
+/**
+ * Waits until the bot logs that it dropped the message. If the handler gets the message again, `bot.ledger` fails the
+ * test.
+ */
 async function expectDropped({ bot }: Cast, id: string): Promise<void> {
   await bot.logged(id, "is dropped");
   assert.equal(bot.stderr.split("\n").filter((line) => line.includes(id)).length, 1);

@@ -29,7 +29,7 @@ const Starred = lazy(() => import("./collections/Starred").then((m) => m.Starred
 const Export = lazy(() => import("./collections").then((m) => m.Export), closeDialog);
 
 function whyMissing(id: string): string {
-  // A message that was never sent does not show that the account has existed.
+  // Only a message that was received, or that the server accepted, proves that the account once existed.
   const { received = 0, delivered = 0, last } = chatOf(id) ?? {};
   const existed = received > 0 || delivered > 0 || (last !== undefined && !last.state);
   return existed ? t("This account was deleted.") : t("There is no account with the username “{id}”. Usernames are case-sensitive.", { id });

@@ -43,7 +43,7 @@ export function Timeline({ chat }: { chat: string }) {
   const box = useRef<HTMLDivElement>(null);
   const scroller = useRef<Scroller | undefined>(undefined);
   const moving = useRef(false);
-  /** During a jump the view passes places that the user does not see. */
+  /** True during a jump to a message. The messages that scroll past meanwhile must not be marked as read. */
   const jumping = useRef(false);
   const atEnd = useSignal(true);
   const [divider, setDivider] = useState<{ id: string; count: number }>();

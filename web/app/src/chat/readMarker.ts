@@ -1,8 +1,9 @@
 import { canBeUnread, type Message } from "../../../client/src/internal";
 
 /**
- * Decides how far a chat counts as read while the view is not at its end. A read mark also covers all earlier messages. The mark
- * therefore follows the view only from the first unread message onwards, and not after a jump beyond that message.
+ * Decides up to which message a chat is marked as read while the view is not scrolled to the end. A read mark also
+ * covers all earlier messages. So the mark advances only while the user scrolls on from the first unread message, and
+ * not after a jump beyond that message.
  */
 export class ReadMarker {
   #following = false;
@@ -11,7 +12,10 @@ export class ReadMarker {
     this.#following = false;
   }
 
-  /** Returns the order up to which the chat is read, if that order has increased. `unread` has the unread orders, lowest first. */
+  /**
+   * Returns the order up to which the chat is read, if that order has increased. `unread` has the orders of the unread
+   * messages, lowest first.
+   */
   advance(inView: Message[], unread: number[], me: string): number | undefined {
     const orders = inView.filter((message) => canBeUnread(message, me)).map(({ order }) => order);
     const [firstUnread = 0] = unread;

@@ -151,7 +151,7 @@ export function Person({ user, hint = user }: { user: string; hint?: string }) {
 
 const PAGE = 50;
 
-/** On a checkbox, the browser would submit the form with the people who are ticked so far. */
+/** By default, pressing Enter on a checkbox would submit the form with the people who are ticked so far. */
 function ignoreEnterOnCheckbox(event: KeyboardEvent): void {
   if (event.key === "Enter" && event.target instanceof HTMLInputElement) event.preventDefault();
 }

@@ -114,7 +114,7 @@ export function PeoplePicker({ chosen, change, except = [] }: { chosen: string[]
   const picker = useRef<HTMLDivElement>(null);
   const tick = (user: string, on: boolean) => {
     set(user, on);
-    // Someone who has typed one name goes on to type the next.
+    // A user who found this person by searching will probably search for the next, so focus the search field again.
     if (query) picker.current?.querySelector<HTMLElement>("[type=search]")?.focus();
     setQuery("");
   };

@@ -15,7 +15,7 @@ export function mayHaveOnlyCopy(others: LinkedDevice[], all: LinkedDevice[]): bo
   if (others.length === 0 || serverHasAll) return false;
   if (awaitsApproval()) return true;
 
-  // An approval without the history sends a file too, but not as a numbered transfer.
+  // Skip the transfer with id 0. That is the file that an approving device sends when it does not share the history.
   const hasHistory = receivings.all().some(({ id, finished, incomplete }) => id !== 0 && finished && !incomplete);
   const linkedHere = all.find(({ current }) => current)?.linkedAt ?? Infinity;
   return !hasHistory && !vault.peek()?.active && others.some(({ linkedAt }) => linkedAt < linkedHere);

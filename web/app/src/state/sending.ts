@@ -17,7 +17,10 @@ export const uploadProgress = keyedSignals<number | undefined>(() => undefined);
 /** Counts the messages that the user has sent to a conversation from this tab. */
 export const sendCount = keyedSignals(() => 0);
 
-/** Refuses a blocked user, because a dialog or a retry may still offer a user who has been blocked in the meantime. */
+/**
+ * Sends, and counts the send. Throws if the recipient is blocked, because an open dialog or a retry may predate the
+ * block.
+ */
 async function counted<T>(chat: string, send: () => Promise<T>): Promise<T> {
   if (blocked.peek().includes(chat)) throw new Error(t("You have blocked this user."));
   const result = await send();

@@ -1,7 +1,10 @@
 import { isFile, pollOf, pollSign, textOf, withoutMarks, type Body } from "../../../client/src/internal";
 import { searchWords } from "./search";
 
-/** The text as a bubble shows it. A search reads every text, so texts without formatting marks, which are the majority, are not parsed. */
+/**
+ * Returns the text as the chat displays it, without formatting marks. A search calls this for every message, so the
+ * parser is skipped if the text has no marks.
+ */
 function asShown(text: string): string {
   return /[*_~`]/.test(text) ? withoutMarks(text) : text;
 }

@@ -21,7 +21,8 @@ export function SearchBox({ label, query, onQuery, autofocus, maxLength = 200, r
   const withFirstResult = (results: Element | null | undefined, act: "click" | "focus") => {
     waiting.current?.disconnect();
     const first = results?.querySelector<HTMLElement>(`${result ?? ".row"}, ${outdated}`);
-    // A click would untick the result. The field is cleared for the next name, as it is after a tick.
+    // If the first result is already ticked, a click would untick it. Only clear the search field, as ticking a result
+    // does.
     if (act === "click" && first?.matches(":checked:enabled")) return onQuery("");
     if (!results || !first?.matches(outdated)) return first?.[act]();
     waiting.current = new MutationObserver(() => withFirstResult(results, act));

@@ -1,7 +1,7 @@
 import type { RefObject } from "preact";
 import { useLayoutEffect } from "preact/hooks";
 
-/** Fits a text area's height to its text, and repeats that whenever an input changes. */
+/** Fits a text area's height to its text, and does so again whenever a value in `inputs` changes. */
 export function useFittingHeight(field: RefObject<HTMLTextAreaElement | null>, inputs: unknown[]): void {
   useLayoutEffect(() => {
     const area = field.current;

@@ -1,18 +1,21 @@
 import { hasKeyboard } from "./keys";
 
-/** Where the focus goes when this control is removed: to the list of messages or the panel around it, or else to its chat. */
+/**
+ * Returns a function that finds the element to focus after this control is removed. That is the enclosing message list
+ * or panel, or else the chat's composer or messages.
+ */
 function successorOf(control: Element): () => HTMLElement | null | undefined {
   const around = control.parentElement?.closest<HTMLElement>("[tabindex]");
   const chat = control.closest(".conversation");
   return () => {
     if (around?.isConnected) return around;
-    // On a phone, the composer would open the keyboard.
+    // On a phone, focusing the composer would open the on-screen keyboard.
     const composer = hasKeyboard() ? chat?.querySelector<HTMLElement>("textarea") : undefined;
     return composer ?? chat?.querySelector<HTMLElement>(".scroller");
   };
 }
 
-/** Keeps the keyboard's place when the control with the focus is removed. It runs until the signal aborts. */
+/** Moves the focus to a nearby element when the focused control is removed. Runs until the signal aborts. */
 export function keepFocus(signal: AbortSignal): void {
   let focused: { control: Element; successor: ReturnType<typeof successorOf> } | undefined;
   const onFocus = ({ target }: FocusEvent) => {

@@ -168,8 +168,8 @@ class People {
       if (hasCode(error, "permission_denied")) {
         this.#refused.set(user, Date.now());
         if (known?.fetchedAt !== 0) return known ?? { user };
-        // A server that forbids look-ups refuses a deleted account like any stranger, so an outdated copy must be
-        // discarded.
+        // A server that forbids look-ups answers `permission_denied` for a deleted account too. The account may
+        // therefore be gone, so discard the outdated profile.
         person = { user, owner: known.owner };
         await this.#keep(person);
         return person;

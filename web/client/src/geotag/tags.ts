@@ -7,7 +7,8 @@ const searchedBytes = 1 << 20;
 const placeWord = "(?:LOCATION|LATITUDE|GPSCOORD|GPSPOSITION)";
 const nameChars = "[\\w .:/-]*";
 
-// A pattern checks the end of a name once, with a lookahead. Otherwise a name that repeats the word would take quadratic time.
+// The patterns use a lookahead to check the end of a tag's name only once. Otherwise matching would take quadratic time
+// for a name that repeats `placeWord` many times.
 
 /** Finds a location word in the name of a tag. In a value, such as a title, the word counts only before a coordinate. */
 const placeTags = [

@@ -23,8 +23,9 @@ const maxFileBytes = 1 << 30;
 const maxCaptionBytes = 8 << 10;
 
 /**
- * Returns the reason why the server would refuse a file, if any. Photos and videos are reduced first, and GIFs and audio may be sent as
- * documents.
+ * Returns an error text if a file is too large for the server. Photos and videos always pass, because they are reduced
+ * before the upload. All other files are checked against the limit for documents, because GIFs and audio can be sent as
+ * documents too.
  */
 async function whyTooLarge({ attachment: { type, file }, obstacle }: Inspected): Promise<string | undefined> {
   const isReduced = type === "video" || (type === "image" && file.type !== "image/gif");

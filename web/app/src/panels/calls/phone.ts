@@ -49,7 +49,8 @@ effect(() => {
   return () => tellWorker({ dismiss: call.peer, type: "call" });
 });
 
-// The server drops a blocked user's signals, but a call in progress no longer needs signals.
+// Hang up when the peer is blocked. The server drops a blocked user's signalling messages, but an established call
+// would continue without them.
 effect(() => {
   const call = phone.call.value;
   if (call && blocked.value.includes(call.peer)) untracked(() => call.hangUp());

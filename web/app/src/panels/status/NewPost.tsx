@@ -33,7 +33,8 @@ export function NewPost({ posted }: { posted: () => void }) {
   const unannounced = useLoad(() => client().encryption.unannouncedContacts());
   useEffect(() => void refreshLists(), [unannounced.value?.join()]);
   const inAudience = (user: string) => audience === "all" || chosen.includes(user) === (audience === "only");
-  // The last post's list may name former contacts, who have no checkbox.
+  // The audience of the previous post may include former contacts. Leave them out, because they have no checkbox to
+  // untick.
   const listed = audience === "only" ? chosen.filter((user) => contacts.value.includes(user)) : chosen;
   const warned = unannounced.value?.filter(inAudience) ?? [];
 

@@ -138,7 +138,10 @@ async function store(records: Records, chat: Chat, arrival: Arrival, body: Body,
   return message;
 }
 
-/** A timer whose message had to be repaired arrives after the messages that it applies to. */
+/**
+ * Applies a timer change to later messages that are already stored. The change arrives after those messages if it could
+ * not be decrypted at first and had to be resent.
+ */
 async function applyToLater(records: Records, chat: Chat, { source }: Arrival, position: string): Promise<void> {
   if (source === "live") await applyTimers(records, chat, await records.since(chat.id, position));
 }
@@ -226,7 +229,10 @@ function isSuspectTimer({ content, protection }: Arrival): boolean {
   return content.type === "timer" && isSuspect(protection);
 }
 
-/** Other devices may have applied this message as a timer, so this device must not write its own timer to the vault. */
+/**
+ * Reports whether a message may be a timer change that other devices applied and this device did not. If so, this
+ * device's timer may be outdated, and must not be written to the vault.
+ */
 function mayBeMissedTimer(arrival: Arrival): boolean {
   return arrival.protection === "unreadable" || isSuspectTimer(arrival);
 }

@@ -34,7 +34,10 @@ export interface Message {
   replyTo?: string;
   mentions?: string[];
   expiresAt?: number;
-  /** An encrypted message's own lifetime in seconds. For an adopted timer, it is the lifetime that was adopted. */
+  /**
+   * In an encrypted message, the sender's disappearing timer (`seconds` only). In a notice from `adoptTimer`, the timer
+   * that the notice records.
+   */
   lifetime?: Lifetime;
   /** It is only the server's copy, and gives way to one that comes another way. */
   fetched?: boolean;
@@ -158,13 +161,19 @@ export interface SentChange {
 
 /** Disappearing messages; see timers.ts. */
 export interface Timers {
-  /** The timer changes, oldest first. An adopted timer has `setAt` if the time at which a member set it is known. */
+  /**
+   * The timer changes, oldest first. `setAt` is the time at which a member set the timer, if known. Only changes that
+   * this device learned of indirectly have it (see `adoptTimer`).
+   */
   timers: { seconds: number; position: string; setAt?: string }[];
   /** The clock from which on the server has yet to name the timer. */
   timerOwed?: string;
   /** The server has named it once, or the device has seen the chat from its start. */
   timerKnown?: boolean;
-  /** This device may have missed a change since the last timer. Any other stored value is ignored. */
+  /**
+   * "unsure" means that this device may have missed a timer change after the last one in `timers`. Any other stored
+   * value is ignored.
+   */
   timerState?: "unsure";
   /** The position at which the name's next owner came. Later timers wait until the user accepts that person. */
   ownerSince?: string;

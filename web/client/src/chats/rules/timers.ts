@@ -1,5 +1,6 @@
-// Disappearing messages. Each message carries the chat's timer as its lifetime, for devices that missed the timer. The
-// device also asks the server once, for a timer from before the user joined or before the device first saw the chat.
+// Disappearing messages. Each message carries the chat's timer in its `lifetime` field, for devices that missed the
+// timer change. The device also asks the server once, in case a timer was set before the user joined or before the
+// device first saw the chat.
 // Neither source applies retroactively, so that nobody can make older messages disappear.
 import { isGroup } from "../../ids.js";
 import type { GroupTimer, Lifetime } from "../../types.js";
@@ -66,8 +67,8 @@ export function timerAt(chat: (Timers & Marks) | undefined, position = ownPositi
 }
 
 /**
- * Returns the lifetime for a message at this position. An adopted timer uses `setAt`, because its own clock would make
- * it look newer than it is.
+ * Returns the `lifetime` field for a message at this position. For a timer from `adoptTimer`, the clock is `setAt`.
+ * Such a timer's position is later than the actual change, and would make the change look too recent.
  */
 export function lifetimeAt(chat: (Timers & Marks) | undefined, position = ownPosition(chat)): Lifetime | undefined {
   const timer = chat?.timers.findLast((other) => other.position < position);
@@ -76,18 +77,18 @@ export function lifetimeAt(chat: (Timers & Marks) | undefined, position = ownPos
   return { seconds: timer.seconds, ...(clock && { clock }) };
 }
 
-/** Whether the lifetime of a message at this position carries a newer timer change than the chat has. */
+/** Whether a message's `lifetime` field reports a timer change that is newer than the one stored for this position. */
 export function hasMissedTimer(chat: Chat, position: string, { seconds, clock }: Lifetime): boolean {
   if (!clock) return false;
-  // A wrong clock dated the change after the message, so the change may be older than the known changes.
+  // A change that is dated after its message has a wrong timestamp, and may really be older than the known changes.
   if (clock >= clockOf(position) && chat.timers.length > 0) return false;
   const known = lifetimeAt(chat, position);
   return seconds !== (known?.seconds ?? 0) && clock > (known?.clock ?? "");
 }
 
 /**
- * Returns when a message disappears, according to the timer or its own lifetime, whichever is shorter. Notices never
- * disappear, and an unsent message has no server time yet.
+ * Returns when a message disappears, according to the chat's timer or the message's `lifetime` field, whichever is
+ * shorter. Notices never disappear, and an unsent message has no server time yet.
  */
 export function expiryOf({ state, body, time, lifetime }: Message, timer: number): number | undefined {
   const limits = [timer, lifetime?.seconds ?? 0].filter((seconds) => seconds > 0);
@@ -128,7 +129,10 @@ export function missingTimers(chat: Chat, from: string, timers: GroupTimer[]): G
   return [{ seconds: first.seconds, clock: shiftClock(from, -1) }, ...later];
 }
 
-/** Stores a timer as a notice from the group or the peer. It applies after the clock `from`. */
+/**
+ * Records a timer change that this device learned of indirectly, from a later message or from the server. The change is
+ * stored as a notice from the group or the peer, and applies to messages after the clock `from`.
+ */
 export async function adoptTimer(records: Records, chat: Chat, lifetime: Lifetime, from: string): Promise<void> {
   addTimer(chat, lifetime.seconds, from, lifetime.clock);
   const place = { chat: chat.id, order: 0, time: timeOf(from), position: from };

@@ -43,8 +43,9 @@ export class Queue {
   }
 
   /**
-   * A timer in the outbox already applies, but has no clock yet. A timer that has left the outbox is in the stored
-   * chat.
+   * Returns the `lifetime` field for the user's next message. A timer change that is still in the outbox takes
+   * precedence, and has no `clock`, because the server has not timestamped it yet. Otherwise the stored chat has the
+   * current timer.
    */
   async #nextLifetime(chat: string): Promise<Lifetime | undefined> {
     const queued = this.#model.client.outbox.filter(({ conversation }) => conversation === chat);
@@ -52,7 +53,10 @@ export class Queue {
     return timer ? { seconds: timer.seconds } : lifetimeAt(await this.#model.storedChat(chat));
   }
 
-  /** Awaits nothing until the client has the message, so that a restored timer stays ahead of the message. */
+  /**
+   * Must not await anything before `client.queue`, so that a timer change from `#restoreTimer` is queued ahead of the
+   * message.
+   */
   async #enqueue(unsent: Unsent, target?: Message, lifetime?: Lifetime): Promise<void> {
     const { conversation, id, content, replyTo, mentions, after, safetyNumber } = unsent;
     const model = this.#model;
