@@ -22,18 +22,20 @@ var measured = map[string]struct{ one, three delivery }{
 }
 
 const (
-	// A delivery with its share of the visits and pushes, from `rookery bench peak` on three nodes.
+	// The cost of a delivery, including its share of the reconnects and push notifications, from `rookery bench peak` on three nodes.
 	peakMicros, peakWrittenBytes = 2384, 32211
-	// Memory in that run: of an empty node, and of the traffic for each delivery a second.
+	// From the same run: the memory of an empty node, and the additional memory for each delivery per second.
 	emptyNodeBytes, trafficMemoryBytes = 47856299, 2121413
-	// The CPU of a visit with TLS, from the cost phases of a smaller run.
+	// The CPU time of a reconnect with TLS, from the cost phases of a smaller run.
 	visitMicros = 4968
-	// The CPU of a heartbeat, from `rookery bench browsers`, and an estimate for the kernel's read and write, which its simulated sockets lack.
+	// The CPU time of a heartbeat in the process, from `rookery bench browsers`, and in the kernel. The kernel's time is
+	// an estimate, because that benchmark simulates its sockets.
 	// A smaller run would mostly measure the wake-ups of an idle loop.
 	processHeartbeatMicros, kernelHeartbeatMicros = 14, 16
-	// The most memory of a session with TLS 1.3, from `rookery bench browsers`, and that of its socket, from `rookery bench idle`.
+	// The peak memory of a session with TLS 1.3, from `rookery bench browsers`, and that of its socket, from `rookery bench idle`.
 	processSessionBytes, kernelSessionBytes = 2047, 2871
-	// What a waiting message takes on one replica, from `rookery bench waiting`. Its bytes in the log stand for its row.
+	// The disk space and memory of a queued message on one replica, from `rookery bench waiting`. The size of its row
+	// is assumed to equal its size in the log.
 	waitingRowBytes, waitingMemoryBytes = 244, 48
 	// The design targets of the setting history: bytes besides the payload, and the factor on CPU.
 	historyRowBytes, historyCPU = 200, 1.3

@@ -22,7 +22,7 @@ export interface BubbleRow {
 /** A row of the timeline is a label or a bubble. */
 export type Row = VNode | BubbleRow;
 
-/** When the sender chose Send, which a UUID of version 7 begins with. The server's time is later by the upload. */
+/** The time at which the sender chose Send, read from the version 7 UUID. The server's timestamp is later, because of the upload. */
 function sendTime({ id, time }: Message): number {
   return timeOfId(id) ?? time;
 }
