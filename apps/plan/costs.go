@@ -41,7 +41,7 @@ const (
 	historyRowBytes, historyCPU = 200, 1.3
 	// What a user with 12 contacts and two groups takes in one replica's row cache, and the default of row-cache.
 	// `rookery bench peak` reports the sum over its users with chats as rowCacheBytes.
-	cachedUserBytes, rowCacheBytes = 10_000, 128 << 20
+	cachedUserBytes, rowCacheBytes = 10_000, 96 << 20
 )
 
 // costs are those of one delivery or session, summed over its three replicas.

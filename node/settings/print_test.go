@@ -174,7 +174,7 @@ func TestPrintedConfigStillFitsMemory(t *testing.T) {
 	}
 
 	e.FitMemory(roomyMemory / 4)
-	if len(e.fitted) != 4 || e.Config.Node.RowCache != 32<<20 {
+	if len(e.fitted) != 4 || e.Config.Node.RowCache != 24<<20 {
 		t.Errorf("the row cache has %d bytes, and only these settings were lowered: %v", e.Config.Node.RowCache, e.fitted)
 	}
 }

@@ -65,7 +65,7 @@ type Config struct {
 const DefaultReserve = 256 * mib
 
 // DefaultCacheBytes is the default of Config.CacheBytes.
-const DefaultCacheBytes = 128 * mib
+const DefaultCacheBytes = 96 * mib
 
 const (
 	mib = 1 << 20

@@ -85,7 +85,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Add a contact whom the user may message despite the `start-chats` rule. */
+  /** Add a contact, whom the user may then message even if `users-cannot` includes `start-chats`. */
   addContact(id: string, user: string, options?: CallOptions): Promise<void> {
     return this.call({
       method: "PUT",
@@ -127,7 +127,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Remove a message for everyone. The call can remove any message of the direct chat or group, regardless of its author. The user in the path does not have to be a member of the group. The call also works for a group that was deleted less than `time-to-live` ago. */
+  /** Remove a message for everyone. The call can remove any message of the direct chat or group, regardless of its author. The user in the path does not have to be a member of the group. After a group is deleted, the call still works for the period given by the `time-to-live` setting. */
   removeMessage(id: string, conversation: string, message: string, params?: m.RemoveMessageParams, options?: CallOptions): Promise<void> {
     return this.call({
       method: "DELETE",
@@ -138,7 +138,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Link a device without a password. The fields have the same meanings as in `login`. */
+  /** Link a device without a password. The fields have the same meanings as in `POST /v1/devices`. */
   linkDevice(id: string, params?: m.LinkDeviceParams, options?: CallOptions): Promise<m.Token> {
     return this.call({
       method: "POST",
@@ -350,7 +350,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Delete a group. The call can also erase the history of a closed group, or of a group whose last member has left. */
+  /** Delete a group. The server keeps a group's history after the group is closed, or after its last member leaves. You can also use this call to erase such a history. */
   deleteGroup(group: string, options?: CallOptions): Promise<void> {
     return this.call({
       method: "DELETE",
@@ -359,7 +359,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Close a group. Closing makes a group read-only, and removes the group from its members' lists. The members and the backend can still read the group's history. The call is safe to retry. */
+  /** Close a group. Closing makes a group read-only, and removes the group from its members' chat lists. The members and the backend can still read the group's history. The call is safe to retry. */
   closeGroup(group: string, options?: CallOptions): Promise<m.Group> {
     return this.call({
       method: "POST",
@@ -381,7 +381,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Add several members. The call adds each user in the same way as `PUT .../members/{user}`, but a group produces only one event for all of the users. After a 429 or 503, some of the users may already have been added. Retry the call to add the rest. */
+  /** Add several members. The call adds each user in the same way as `PUT .../members/{user}`, but a group's members receive a single event that lists all of the added users. After a 429 or 503, some of the users may already have been added. Retry the call to add the rest. */
   addMembers(group: string, params?: m.AddMembersParams, options?: CallOptions): Promise<m.AddMembersResult> {
     return this.call({
       method: "POST",
@@ -472,7 +472,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Read a page of a group's complete history. The result does not depend on who is a member, and includes messages that members have cleared from their own view. If the `history` setting is disabled, the server reads the pages from the group's log. */
+  /** Read a page of a group's complete history. The result is not limited to what any one member can see. It includes messages that members have cleared from their own view. If the `history` setting is disabled, the call returns only the messages that are still in the group's log. */
   readGroupHistory(group: string, params?: m.ReadGroupHistoryParams, options?: CallOptions): Promise<m.HistoryPage> {
     return this.call({
       method: "GET",

@@ -5,7 +5,7 @@ export interface Account {
   name: string;
   createdAt: string;
   banned: boolean;
-  /** When the ban expires. Present only for a temporary ban. */
+  /** The ban's expiry time. Present only for a temporary ban. */
   bannedUntil?: string;
 }
 
@@ -39,7 +39,7 @@ export interface AccountDetails {
   data?: Record<string, unknown>;
   createdAt: string;
   banned: boolean;
-  /** When the ban expires. Present only for a temporary ban. */
+  /** The ban's expiry time. Present only for a temporary ban. */
   bannedUntil?: string;
   hasPassword: boolean;
   mailboxEntries: number;
@@ -55,7 +55,7 @@ export interface Purge {
   state: PurgeState;
   /** The number of messages, reactions, status posts and files removed so far. After a crash, the number can be too low. */
   removed: number;
-  /** Present if an earlier account had the same user id. The purge does not remove the earlier account's messages. */
+  /** A warning that an earlier account had the same user id, and that the purge does not remove that account's messages. Absent if there was no such account. */
   warning?: string;
 }
 
@@ -73,7 +73,7 @@ export interface Sender {
 
 export type Kind = "TEXT" | "IMAGE" | "VIDEO" | "AUDIO" | "DOCUMENT" | "LOCATION" | "CONTACT" | "STATUS" | "ENCRYPTED" | "CONTROL" | "CUSTOM";
 
-/** The chat's disappearing-message timer at the time when the server accepted a plaintext message. Absent if the chat has never had a timer. Messages that are read from the history do not have this field. */
+/** The disappearing-message timer that the chat had when the server accepted this message. Only plaintext messages have this field. Absent if the chat has never had a timer. Messages that are read from the history do not have this field. */
 export interface Lifetime {
   /** The timer's duration. Absent if the timer was turned off. */
   seconds?: number;
@@ -92,12 +92,12 @@ export interface Message {
   replyTo?: string;
   /** The user who removed the message, or `*` if the backend removed it. Present only in a `delete` that the server generated. */
   removedBy?: string;
-  /** When the sender's `ttl` expires, in the same format as `time`. Present only for a message in a mailbox. */
+  /** The time at which the message expires because of the `ttl` that its sender set. The format is the same as for `time`. Present only for a message in a mailbox. */
   expires?: bigint;
-  /** The id of the first device of the sender's account. Present only in a direct message from device 0, and only if an earlier account had the same user id. */
+  /** The id of the first device of the sender's account. Present only in a direct message that was sent through the server API (device 0), and only if an earlier account had the sender's user id. */
   firstDevice?: number;
   lifetime?: Lifetime;
-  /** The ids of the mentioned users, or a marker that the server adds. The marker `*key` means that the message bypassed the before-send hook or the server's rules because it was sent as an encryption key. The marker `*restricted` means that the message is encrypted, and that its sender is allowed only to react and delete. */
+  /** The ids of the mentioned users, or a marker that the server adds. The marker `*key` means that the message claims to carry an encryption key, and therefore bypassed the before-send hook or the operator's rules for users. Never display such a message. The marker `*restricted` means that the sender may send only reactions and deletions. The server cannot check this in an encrypted message, so the receiver must drop a marked message of any other type. */
   mentions?: string[];
   /** The payload. If the sender provided a separate payload for each device, this is the payload for this device. */
   payload?: Uint8Array;
@@ -111,7 +111,7 @@ export type Role = "OWNER" | "ADMIN" | "MEMBER";
 export interface Member {
   user: string;
   role: Role;
-  /** The group's epoch when this member joined, or when the member's devices or keys last changed or may have changed. Present only in an encrypted group. */
+  /** The group's `epoch` at the latest change that concerns this member. Joining counts as a change, and so does any actual or possible change to the member's devices or keys. Present only in an encrypted group. */
   epoch?: bigint;
 }
 
@@ -147,7 +147,7 @@ export interface RolesChanged {
 
 /** A change to a group. The event has one of the fields `created`, `added`, `removed`, `roleChanged`, `updated` and `deleted`. */
 export interface GroupEvent {
-  /** True if the group is a channel. A channel's event in a user's mailbox concerns only that user, and has no `order`. All other group events have an `order`. */
+  /** True if the group is a channel. If a channel event arrives in a user's mailbox, the event concerns only that user, and has no `order`. All other group events have an `order`. */
   channel?: boolean;
   seq?: bigint;
   group: string;
@@ -205,13 +205,13 @@ export interface ConversationSummary {
   conversation: Conversation;
   /** The time of the last message. */
   time: bigint;
-  /** Mark the conversation as read up to this `order` to reset `unread` to 0. */
+  /** The `order` to pass to `POST /v1/messages/read` if you want to reset `unread` to 0. */
   order: bigint;
   /** The `order` up to which the user has read. Absent if the value is 0. */
   readUpTo?: bigint;
   unread: number;
   muted: boolean;
-  /** When the mute expires. Absent if the mute never expires. */
+  /** The mute's expiry time. Absent if the mute never expires. */
   mutedUntil?: string;
   /** True if the user has read or sent a message in this direct chat. */
   accepted?: boolean;
@@ -248,7 +248,7 @@ export interface Token {
   device: number;
   token: string;
   expiresAt: string;
-  /** Returned only once, at login. A device without a refresh token gets one the first time that it renews its token with a password or an issuer token. */
+  /** Returned only once for each device, normally at login. If a device has no refresh token yet, it gets one when it next renews its token with a password or an issuer token. */
   refreshToken?: string;
   /** Identifies this server, and stays the same after a restore. A backend should pass the value on to the client. */
   serverId?: string;
@@ -306,7 +306,7 @@ export interface ReportedMessage {
   id: string;
   kind?: Kind;
   payload?: Uint8Array;
-  /** True if the server's own copy confirmed, at the time of the report, that the reported user wrote this message. Absent if the server had no plaintext copy. */
+  /** When the report was filed, the server compared this message with its own copy. True if that copy confirmed that the reported user wrote the message. Absent if the server had no plaintext copy. */
   matches?: boolean;
 }
 
@@ -320,7 +320,7 @@ export interface Report {
   conversation?: Conversation;
   /** The reporter's copies of the reported messages. If the chat is encrypted, the copies are decrypted. */
   messages: ReportedMessage[];
-  /** A notice that the messages were supplied by the reporter, and are not proof. */
+  /** A warning that the reporter supplied these messages, so they do not prove what the reported user wrote. */
   notice: string;
 }
 
@@ -341,12 +341,12 @@ export interface TimerChange {
   time: bigint;
 }
 
-/** The error code for adding this user. When a call to create a group is retried, the code is present only if the call uses a group key and the user still cannot be added. */
+/** The error code that explains why this user was not added. If you retry a call that creates a group, the response normally omits the code. It includes the code only if the call uses a group key and the user still cannot be added. */
 export type NotAddedCode = "not_found" | "permission_denied" | "failed_precondition" | "rate_limited";
 
 export interface NotAdded {
   user: string;
-  /** The error code for adding this user. When a call to create a group is retried, the code is present only if the call uses a group key and the user still cannot be added. */
+  /** The error code that explains why this user was not added. If you retry a call that creates a group, the response normally omits the code. It includes the code only if the call uses a group key and the user still cannot be added. */
   code?: NotAddedCode;
   reason?: string;
 }
@@ -382,7 +382,7 @@ export interface Group {
   timers?: TimerChange[];
   /** Your role in the group. A backend has no role. */
   role?: Role;
-  /** The requested users who are not members. Returned only by a call that creates a group, including a retry of that call. */
+  /** The users from the request's `members` who are not in the group. Returned only by a call that creates a group, including a retry of that call. */
   notAdded?: NotAdded[];
 }
 
@@ -507,7 +507,7 @@ export interface WebhookMessage {
   replyTo?: string;
   /** The media ids of the files that the payload refers to. */
   media?: string[];
-  /** The ids of the mentioned users, or a marker that the server adds. The marker `*key` means that the message bypassed the before-send hook or the server's rules because it was sent as an encryption key. The marker `*restricted` means that the message is encrypted, and that its sender is allowed only to react and delete. */
+  /** The ids of the mentioned users, or a marker that the server adds. The marker `*key` means that the message claims to carry an encryption key, and therefore bypassed the before-send hook or the operator's rules for users. Never display such a message. The marker `*restricted` means that the sender may send only reactions and deletions. The server cannot check this in an encrypted message, so the receiver must drop a marked message of any other type. */
   mentions?: string[];
   removedBy?: string;
 }
@@ -533,7 +533,7 @@ export interface WebhookDevice {
 
 /** This object has the same fields as `GroupEvent`. However, `time` is absent when a channel is deleted, and when a channel's members change. */
 export interface WebhookGroupChange {
-  /** True if the group is a channel. A channel's event in a user's mailbox concerns only that user, and has no `order`. All other group events have an `order`. */
+  /** True if the group is a channel. If a channel event arrives in a user's mailbox, the event concerns only that user, and has no `order`. All other group events have an `order`. */
   channel?: boolean;
   seq?: bigint;
   group: string;
@@ -575,7 +575,7 @@ export interface DeleteUserParams {
 }
 
 export interface BanParams {
-  /** When the ban expires, as a future time in RFC 3339 format. If omitted, the ban never expires. */
+  /** The ban's expiry time, in RFC 3339 format. It must be in the future. If omitted, the ban never expires. */
   until?: string;
 }
 
@@ -600,11 +600,11 @@ export interface ReadHistoryParams {
 }
 
 export interface RemoveMessageParams {
-  /** Removes the message only if this user wrote it. A deleted group may no longer know the id of a plaintext message. In that case, the group's former members receive a `delete` on behalf of this user. */
+  /** Removes the message only if this user wrote it. In a deleted group, the server may no longer be able to look up a plaintext message by its id. The server then trusts this value, and sends the group's former members a `delete` on behalf of this user. */
   author?: string;
-  /** Also removes every encrypted edit, reaction, deletion and timer change that the author sent to this conversation from an older SDK after the message. The server removes them all because it cannot tell which of them edit the message. */
+  /** Also removes encrypted edits that were made with a 0.2 SDK. That SDK did not tell the server which message an edit belongs to. The server therefore removes all later encrypted changes that the author sent to this conversation with that SDK. Changes are edits, reactions, deletions and timer changes. */
   olderChanges?: boolean;
-  /** Also deletes the files that the message refers to, if the message's author uploaded them. The call returns 409 if the server no longer knows which files these are. */
+  /** Also deletes the files that the message refers to, if the message's author uploaded them. The call returns 409 if the server no longer knows which files the message refers to. */
   media?: boolean;
 }
 
@@ -647,7 +647,7 @@ export interface SendParams {
   kind?: Kind;
   /** Opaque data, at most 64 KiB before base64 encoding. */
   payload?: Uint8Array | string;
-  /** A separate payload for each device, as an alternative to `payload`. The list must contain exactly the recipient's devices and all of the sender's devices. The payloads can be at most 256 KiB in total. Not supported in groups. */
+  /** A separate payload for each device, as an alternative to `payload`. The list must have one item for each of the recipient's devices and each of the sender's devices, and no other items. The payloads can be at most 256 KiB in total. Not supported in groups. */
   payloads?: DevicePayload[];
   replyTo?: string;
   /** The media ids of the files that the payload refers to. */
@@ -659,7 +659,7 @@ export interface SendParams {
   push?: SendPush;
   /** The `epoch` that the sender expects the group to have. The value 0 skips the check. The server refuses this field in a message to a user or a channel. */
   epoch?: bigint;
-  /** If an encrypted payload sets the disappearing-message timer, pass the timer's duration in seconds here. The server records the value in the group's `timers`. The field is ignored unless `epoch` is also set. */
+  /** If an encrypted payload sets the disappearing-message timer, pass the timer's duration in seconds here. The server cannot read that payload, so it records this value in the group's `timers`. The field is ignored unless `epoch` is also set. */
   timer?: number;
 }
 
@@ -674,7 +674,7 @@ export interface TypingParams {
   conversation: Conversation;
   on?: boolean;
   id?: string;
-  /** The full text so far of the message that `id` identifies. At most 32 KiB. */
+  /** A draft, which is the text of a message that is still being written. Send the complete text so far, at most 32 KiB. Set `id` to the id that the finished message will have. */
   draft?: string;
 }
 

@@ -88,7 +88,7 @@ class ServerClient(BlockingTransport):
         """Ban a user. The server closes the user's sessions, and refuses the user's tokens. The new ban replaces any existing ban, including its expiry time.
 
         Args:
-            until: When the ban expires, as a future time in RFC 3339 format. If omitted, the ban never expires.
+            until: The ban's expiry time, in RFC 3339 format. It must be in the future. If omitted, the ban never expires.
         """
         self._call(NoneType, Request(
             "PUT", "/users/{id:id}/ban",
@@ -131,7 +131,7 @@ class ServerClient(BlockingTransport):
         id: str | UUID,
         user: str,
     ) -> None:
-        """Add a contact whom the user may message despite the `start-chats` rule."""
+        """Add a contact, whom the user may then message even if `users-cannot` includes `start-chats`."""
         self._call(NoneType, Request(
             "PUT", "/users/{id:id}/contacts/{user:id}",
             path={"id": id, "user": user},
@@ -203,12 +203,12 @@ class ServerClient(BlockingTransport):
         older_changes: bool | None = None,
         media: bool | None = None,
     ) -> None:
-        """Remove a message for everyone. The call can remove any message of the direct chat or group, regardless of its author. The user in the path does not have to be a member of the group. The call also works for a group that was deleted less than `time-to-live` ago.
+        """Remove a message for everyone. The call can remove any message of the direct chat or group, regardless of its author. The user in the path does not have to be a member of the group. After a group is deleted, the call still works for the period given by the `time-to-live` setting.
 
         Args:
-            author: Removes the message only if this user wrote it. A deleted group may no longer know the id of a plaintext message. In that case, the group's former members receive a `delete` on behalf of this user.
-            older_changes: Also removes every encrypted edit, reaction, deletion and timer change that the author sent to this conversation from an older SDK after the message. The server removes them all because it cannot tell which of them edit the message.
-            media: Also deletes the files that the message refers to, if the message's author uploaded them. The call returns 409 if the server no longer knows which files these are.
+            author: Removes the message only if this user wrote it. In a deleted group, the server may no longer be able to look up a plaintext message by its id. The server then trusts this value, and sends the group's former members a `delete` on behalf of this user.
+            older_changes: Also removes encrypted edits that were made with a 0.2 SDK. That SDK did not tell the server which message an edit belongs to. The server therefore removes all later encrypted changes that the author sent to this conversation with that SDK. Changes are edits, reactions, deletions and timer changes.
+            media: Also deletes the files that the message refers to, if the message's author uploaded them. The call returns 409 if the server no longer knows which files the message refers to.
         """
         self._call(NoneType, Request(
             "DELETE", "/users/{id:id}/conversations/{conversation:id}/messages/{message}",
@@ -223,7 +223,7 @@ class ServerClient(BlockingTransport):
         device_name: str | None = None,
         replace_oldest: bool | None = None,
     ) -> m.Token:
-        """Link a device without a password. The fields have the same meanings as in `login`."""
+        """Link a device without a password. The fields have the same meanings as in `POST /v1/devices`."""
         return self._call(m.Token, Request(
             "POST", "/users/{id:id}/devices",
             path={"id": id},
@@ -375,12 +375,12 @@ class ServerClient(BlockingTransport):
         Args:
             idempotency_key: Any text. If the body has no `id`, the server derives the message id from `from`, `to` and this key. By default it is random, which covers the client's own retries.
             payload: Opaque data, at most 64 KiB before base64 encoding.
-            payloads: A separate payload for each device, as an alternative to `payload`. The list must contain exactly the recipient's devices and all of the sender's devices. The payloads can be at most 256 KiB in total. Not supported in groups.
+            payloads: A separate payload for each device, as an alternative to `payload`. The list must have one item for each of the recipient's devices and each of the sender's devices, and no other items. The payloads can be at most 256 KiB in total. Not supported in groups.
             media: The media ids of the files that the payload refers to.
             mentions: The mentioned members. They are notified even if they have muted the group.
             ttl: How long the message may stay queued, such as `3600s`. The value is capped at the server's `time-to-live` setting.
             epoch: The `epoch` that the sender expects the group to have. The value 0 skips the check. The server refuses this field in a message to a user or a channel.
-            timer: If an encrypted payload sets the disappearing-message timer, pass the timer's duration in seconds here. The server records the value in the group's `timers`. The field is ignored unless `epoch` is also set.
+            timer: If an encrypted payload sets the disappearing-message timer, pass the timer's duration in seconds here. The server cannot read that payload, so it records this value in the group's `timers`. The field is ignored unless `epoch` is also set.
         """
         return self._call(m.Sent, Request(
             "POST", "/messages",
@@ -423,7 +423,7 @@ class ServerClient(BlockingTransport):
         """Send a typing indicator or a draft on behalf of any user. The body has `from` and the fields of the WebSocket `typing` frame. The server never stores a typing indicator or a draft. It drops either one if the conversation is a group and the sender is not a member.
 
         Args:
-            draft: The full text so far of the message that `id` identifies. At most 32 KiB.
+            draft: A draft, which is the text of a message that is still being written. Send the complete text so far, at most 32 KiB. Set `id` to the id that the finished message will have.
         """
         self._call(NoneType, Request(
             "POST", "/typing",
@@ -555,7 +555,7 @@ class ServerClient(BlockingTransport):
         self,
         group: str,
     ) -> None:
-        """Delete a group. The call can also erase the history of a closed group, or of a group whose last member has left."""
+        """Delete a group. The server keeps a group's history after the group is closed, or after its last member leaves. You can also use this call to erase such a history."""
         self._call(NoneType, Request(
             "DELETE", "/groups/{group}",
             path={"group": group},
@@ -565,7 +565,7 @@ class ServerClient(BlockingTransport):
         self,
         group: str,
     ) -> m.Group:
-        """Close a group. Closing makes a group read-only, and removes the group from its members' lists. The members and the backend can still read the group's history. The call is safe to retry."""
+        """Close a group. Closing makes a group read-only, and removes the group from its members' chat lists. The members and the backend can still read the group's history. The call is safe to retry."""
         return self._call(m.Group, Request(
             "POST", "/groups/{group}/close",
             path={"group": group},
@@ -591,7 +591,7 @@ class ServerClient(BlockingTransport):
         *,
         users: list[str] | None = None,
     ) -> m.AddMembersResult:
-        """Add several members. The call adds each user in the same way as `PUT .../members/{user}`, but a group produces only one event for all of the users. After a 429 or 503, some of the users may already have been added. Retry the call to add the rest."""
+        """Add several members. The call adds each user in the same way as `PUT .../members/{user}`, but a group's members receive a single event that lists all of the added users. After a 429 or 503, some of the users may already have been added. Retry the call to add the rest."""
         return self._call(m.AddMembersResult, Request(
             "POST", "/groups/{group}/members",
             path={"group": group},
@@ -712,7 +712,7 @@ class ServerClient(BlockingTransport):
         after: str | None = None,
         around: str | None = None,
     ) -> m.HistoryPage:
-        """Read a page of a group's complete history. The result does not depend on who is a member, and includes messages that members have cleared from their own view. If the `history` setting is disabled, the server reads the pages from the group's log.
+        """Read a page of a group's complete history. The result is not limited to what any one member can see. It includes messages that members have cleared from their own view. If the `history` setting is disabled, the call returns only the messages that are still in the group's log.
 
         Args:
             limit: The maximum number of messages in the page. Edits and reactions do not count towards this limit.
@@ -829,7 +829,7 @@ class AsyncServerClient(AsyncTransport):
         """Ban a user. The server closes the user's sessions, and refuses the user's tokens. The new ban replaces any existing ban, including its expiry time.
 
         Args:
-            until: When the ban expires, as a future time in RFC 3339 format. If omitted, the ban never expires.
+            until: The ban's expiry time, in RFC 3339 format. It must be in the future. If omitted, the ban never expires.
         """
         await self._call(NoneType, Request(
             "PUT", "/users/{id:id}/ban",
@@ -872,7 +872,7 @@ class AsyncServerClient(AsyncTransport):
         id: str | UUID,
         user: str,
     ) -> None:
-        """Add a contact whom the user may message despite the `start-chats` rule."""
+        """Add a contact, whom the user may then message even if `users-cannot` includes `start-chats`."""
         await self._call(NoneType, Request(
             "PUT", "/users/{id:id}/contacts/{user:id}",
             path={"id": id, "user": user},
@@ -944,12 +944,12 @@ class AsyncServerClient(AsyncTransport):
         older_changes: bool | None = None,
         media: bool | None = None,
     ) -> None:
-        """Remove a message for everyone. The call can remove any message of the direct chat or group, regardless of its author. The user in the path does not have to be a member of the group. The call also works for a group that was deleted less than `time-to-live` ago.
+        """Remove a message for everyone. The call can remove any message of the direct chat or group, regardless of its author. The user in the path does not have to be a member of the group. After a group is deleted, the call still works for the period given by the `time-to-live` setting.
 
         Args:
-            author: Removes the message only if this user wrote it. A deleted group may no longer know the id of a plaintext message. In that case, the group's former members receive a `delete` on behalf of this user.
-            older_changes: Also removes every encrypted edit, reaction, deletion and timer change that the author sent to this conversation from an older SDK after the message. The server removes them all because it cannot tell which of them edit the message.
-            media: Also deletes the files that the message refers to, if the message's author uploaded them. The call returns 409 if the server no longer knows which files these are.
+            author: Removes the message only if this user wrote it. In a deleted group, the server may no longer be able to look up a plaintext message by its id. The server then trusts this value, and sends the group's former members a `delete` on behalf of this user.
+            older_changes: Also removes encrypted edits that were made with a 0.2 SDK. That SDK did not tell the server which message an edit belongs to. The server therefore removes all later encrypted changes that the author sent to this conversation with that SDK. Changes are edits, reactions, deletions and timer changes.
+            media: Also deletes the files that the message refers to, if the message's author uploaded them. The call returns 409 if the server no longer knows which files the message refers to.
         """
         await self._call(NoneType, Request(
             "DELETE", "/users/{id:id}/conversations/{conversation:id}/messages/{message}",
@@ -964,7 +964,7 @@ class AsyncServerClient(AsyncTransport):
         device_name: str | None = None,
         replace_oldest: bool | None = None,
     ) -> m.Token:
-        """Link a device without a password. The fields have the same meanings as in `login`."""
+        """Link a device without a password. The fields have the same meanings as in `POST /v1/devices`."""
         return await self._call(m.Token, Request(
             "POST", "/users/{id:id}/devices",
             path={"id": id},
@@ -1116,12 +1116,12 @@ class AsyncServerClient(AsyncTransport):
         Args:
             idempotency_key: Any text. If the body has no `id`, the server derives the message id from `from`, `to` and this key. By default it is random, which covers the client's own retries.
             payload: Opaque data, at most 64 KiB before base64 encoding.
-            payloads: A separate payload for each device, as an alternative to `payload`. The list must contain exactly the recipient's devices and all of the sender's devices. The payloads can be at most 256 KiB in total. Not supported in groups.
+            payloads: A separate payload for each device, as an alternative to `payload`. The list must have one item for each of the recipient's devices and each of the sender's devices, and no other items. The payloads can be at most 256 KiB in total. Not supported in groups.
             media: The media ids of the files that the payload refers to.
             mentions: The mentioned members. They are notified even if they have muted the group.
             ttl: How long the message may stay queued, such as `3600s`. The value is capped at the server's `time-to-live` setting.
             epoch: The `epoch` that the sender expects the group to have. The value 0 skips the check. The server refuses this field in a message to a user or a channel.
-            timer: If an encrypted payload sets the disappearing-message timer, pass the timer's duration in seconds here. The server records the value in the group's `timers`. The field is ignored unless `epoch` is also set.
+            timer: If an encrypted payload sets the disappearing-message timer, pass the timer's duration in seconds here. The server cannot read that payload, so it records this value in the group's `timers`. The field is ignored unless `epoch` is also set.
         """
         return await self._call(m.Sent, Request(
             "POST", "/messages",
@@ -1164,7 +1164,7 @@ class AsyncServerClient(AsyncTransport):
         """Send a typing indicator or a draft on behalf of any user. The body has `from` and the fields of the WebSocket `typing` frame. The server never stores a typing indicator or a draft. It drops either one if the conversation is a group and the sender is not a member.
 
         Args:
-            draft: The full text so far of the message that `id` identifies. At most 32 KiB.
+            draft: A draft, which is the text of a message that is still being written. Send the complete text so far, at most 32 KiB. Set `id` to the id that the finished message will have.
         """
         await self._call(NoneType, Request(
             "POST", "/typing",
@@ -1296,7 +1296,7 @@ class AsyncServerClient(AsyncTransport):
         self,
         group: str,
     ) -> None:
-        """Delete a group. The call can also erase the history of a closed group, or of a group whose last member has left."""
+        """Delete a group. The server keeps a group's history after the group is closed, or after its last member leaves. You can also use this call to erase such a history."""
         await self._call(NoneType, Request(
             "DELETE", "/groups/{group}",
             path={"group": group},
@@ -1306,7 +1306,7 @@ class AsyncServerClient(AsyncTransport):
         self,
         group: str,
     ) -> m.Group:
-        """Close a group. Closing makes a group read-only, and removes the group from its members' lists. The members and the backend can still read the group's history. The call is safe to retry."""
+        """Close a group. Closing makes a group read-only, and removes the group from its members' chat lists. The members and the backend can still read the group's history. The call is safe to retry."""
         return await self._call(m.Group, Request(
             "POST", "/groups/{group}/close",
             path={"group": group},
@@ -1332,7 +1332,7 @@ class AsyncServerClient(AsyncTransport):
         *,
         users: list[str] | None = None,
     ) -> m.AddMembersResult:
-        """Add several members. The call adds each user in the same way as `PUT .../members/{user}`, but a group produces only one event for all of the users. After a 429 or 503, some of the users may already have been added. Retry the call to add the rest."""
+        """Add several members. The call adds each user in the same way as `PUT .../members/{user}`, but a group's members receive a single event that lists all of the added users. After a 429 or 503, some of the users may already have been added. Retry the call to add the rest."""
         return await self._call(m.AddMembersResult, Request(
             "POST", "/groups/{group}/members",
             path={"group": group},
@@ -1453,7 +1453,7 @@ class AsyncServerClient(AsyncTransport):
         after: str | None = None,
         around: str | None = None,
     ) -> m.HistoryPage:
-        """Read a page of a group's complete history. The result does not depend on who is a member, and includes messages that members have cleared from their own view. If the `history` setting is disabled, the server reads the pages from the group's log.
+        """Read a page of a group's complete history. The result is not limited to what any one member can see. It includes messages that members have cleared from their own view. If the `history` setting is disabled, the call returns only the messages that are still in the group's log.
 
         Args:
             limit: The maximum number of messages in the page. Edits and reactions do not count towards this limit.

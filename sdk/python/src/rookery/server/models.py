@@ -17,7 +17,7 @@ class Account(Model):
     created_at: datetime
     banned: bool
     banned_until: datetime | None = None
-    """When the ban expires. Present only for a temporary ban."""
+    """The ban's expiry time. Present only for a temporary ban."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -55,7 +55,7 @@ class AccountDetails(Model):
     created_at: datetime
     banned: bool
     banned_until: datetime | None = None
-    """When the ban expires. Present only for a temporary ban."""
+    """The ban's expiry time. Present only for a temporary ban."""
     has_password: bool
     mailbox_entries: int
     mailbox_bytes: int
@@ -73,7 +73,7 @@ class Purge(Model):
     removed: int
     """The number of messages, reactions, status posts and files removed so far. After a crash, the number can be too low."""
     warning: str | None = None
-    """Present if an earlier account had the same user id. The purge does not remove the earlier account's messages."""
+    """A warning that an earlier account had the same user id, and that the purge does not remove that account's messages. Absent if there was no such account."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -95,7 +95,7 @@ Kind = Literal["TEXT", "IMAGE", "VIDEO", "AUDIO", "DOCUMENT", "LOCATION", "CONTA
 
 @dataclass(frozen=True, kw_only=True)
 class Lifetime(Model):
-    """The chat's disappearing-message timer at the time when the server accepted a plaintext message. Absent if the chat has never had a timer. Messages that are read from the history do not have this field."""
+    """The disappearing-message timer that the chat had when the server accepted this message. Only plaintext messages have this field. Absent if the chat has never had a timer. Messages that are read from the history do not have this field."""
     seconds: int | None = None
     """The timer's duration. Absent if the timer was turned off."""
     time: int
@@ -115,12 +115,12 @@ class Message(Model):
     removed_by: str | None = None
     """The user who removed the message, or `*` if the backend removed it. Present only in a `delete` that the server generated."""
     expires: int | None = None
-    """When the sender's `ttl` expires, in the same format as `time`. Present only for a message in a mailbox."""
+    """The time at which the message expires because of the `ttl` that its sender set. The format is the same as for `time`. Present only for a message in a mailbox."""
     first_device: int | None = None
-    """The id of the first device of the sender's account. Present only in a direct message from device 0, and only if an earlier account had the same user id."""
+    """The id of the first device of the sender's account. Present only in a direct message that was sent through the server API (device 0), and only if an earlier account had the sender's user id."""
     lifetime: Lifetime | None = None
     mentions: list[str] = field(default_factory=list)
-    """The ids of the mentioned users, or a marker that the server adds. The marker `*key` means that the message bypassed the before-send hook or the server's rules because it was sent as an encryption key. The marker `*restricted` means that the message is encrypted, and that its sender is allowed only to react and delete."""
+    """The ids of the mentioned users, or a marker that the server adds. The marker `*key` means that the message claims to carry an encryption key, and therefore bypassed the before-send hook or the operator's rules for users. Never display such a message. The marker `*restricted` means that the sender may send only reactions and deletions. The server cannot check this in an encrypted message, so the receiver must drop a marked message of any other type."""
     payload: bytes | None = field(default=None, repr=False)
     """The payload. If the sender provided a separate payload for each device, this is the payload for this device."""
 
@@ -137,7 +137,7 @@ class Member(Model):
     user: str
     role: Role
     epoch: int | None = None
-    """The group's epoch when this member joined, or when the member's devices or keys last changed or may have changed. Present only in an encrypted group."""
+    """The group's `epoch` at the latest change that concerns this member. Joining counts as a change, and so does any actual or possible change to the member's devices or keys. Present only in an encrypted group."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -178,7 +178,7 @@ class RolesChanged(Model):
 class GroupEvent(Model):
     """A change to a group. The event has one of the fields `created`, `added`, `removed`, `roleChanged`, `updated` and `deleted`."""
     channel: bool = False
-    """True if the group is a channel. A channel's event in a user's mailbox concerns only that user, and has no `order`. All other group events have an `order`."""
+    """True if the group is a channel. If a channel event arrives in a user's mailbox, the event concerns only that user, and has no `order`. All other group events have an `order`."""
     seq: int | None = None
     group: str
     order: int | None = None
@@ -241,13 +241,13 @@ class ConversationSummary(Model):
     time: int
     """The time of the last message."""
     order: int
-    """Mark the conversation as read up to this `order` to reset `unread` to 0."""
+    """The `order` to pass to `POST /v1/messages/read` if you want to reset `unread` to 0."""
     read_up_to: int | None = None
     """The `order` up to which the user has read. Absent if the value is 0."""
     unread: int
     muted: bool
     muted_until: datetime | None = None
-    """When the mute expires. Absent if the mute never expires."""
+    """The mute's expiry time. Absent if the mute never expires."""
     accepted: bool = False
     """True if the user has read or sent a message in this direct chat."""
     last: HistoryFrame | None = None
@@ -287,7 +287,7 @@ class Token(Model):
     token: str = field(repr=False)
     expires_at: datetime
     refresh_token: str | None = field(default=None, repr=False)
-    """Returned only once, at login. A device without a refresh token gets one the first time that it renews its token with a password or an issuer token."""
+    """Returned only once for each device, normally at login. If a device has no refresh token yet, it gets one when it next renews its token with a password or an issuer token."""
     server_id: str | None = None
     """Identifies this server, and stays the same after a restore. A backend should pass the value on to the client."""
 
@@ -355,7 +355,7 @@ class ReportedMessage(Model):
     kind: Kind | None = None
     payload: bytes | None = field(default=None, repr=False)
     matches: bool | None = None
-    """True if the server's own copy confirmed, at the time of the report, that the reported user wrote this message. Absent if the server had no plaintext copy."""
+    """When the report was filed, the server compared this message with its own copy. True if that copy confirmed that the reported user wrote the message. Absent if the server had no plaintext copy."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -370,7 +370,7 @@ class Report(Model):
     messages: list[ReportedMessage]
     """The reporter's copies of the reported messages. If the chat is encrypted, the copies are decrypted."""
     notice: str
-    """A notice that the messages were supplied by the reporter, and are not proof."""
+    """A warning that the reporter supplied these messages, so they do not prove what the reported user wrote."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -395,14 +395,14 @@ class TimerChange(Model):
 
 
 NotAddedCode = Literal["not_found", "permission_denied", "failed_precondition", "rate_limited"]
-"""The error code for adding this user. When a call to create a group is retried, the code is present only if the call uses a group key and the user still cannot be added."""
+"""The error code that explains why this user was not added. If you retry a call that creates a group, the response normally omits the code. It includes the code only if the call uses a group key and the user still cannot be added."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class NotAdded(Model):
     user: str
     code: NotAddedCode | None = None
-    """The error code for adding this user. When a call to create a group is retried, the code is present only if the call uses a group key and the user still cannot be added."""
+    """The error code that explains why this user was not added. If you retry a call that creates a group, the response normally omits the code. It includes the code only if the call uses a group key and the user still cannot be added."""
     reason: str | None = None
 
 
@@ -439,7 +439,7 @@ class Group(Model):
     role: Role | None = None
     """Your role in the group. A backend has no role."""
     not_added: list[NotAdded] = field(default_factory=list)
-    """The requested users who are not members. Returned only by a call that creates a group, including a retry of that call."""
+    """The users from the request's `members` who are not in the group. Returned only by a call that creates a group, including a retry of that call."""
 
 
 CreateGroupType = Literal["GROUP", "CHANNEL"]
@@ -582,7 +582,7 @@ class WebhookMessage(Model):
     media: list[str] = field(default_factory=list)
     """The media ids of the files that the payload refers to."""
     mentions: list[str] = field(default_factory=list)
-    """The ids of the mentioned users, or a marker that the server adds. The marker `*key` means that the message bypassed the before-send hook or the server's rules because it was sent as an encryption key. The marker `*restricted` means that the message is encrypted, and that its sender is allowed only to react and delete."""
+    """The ids of the mentioned users, or a marker that the server adds. The marker `*key` means that the message claims to carry an encryption key, and therefore bypassed the before-send hook or the operator's rules for users. Never display such a message. The marker `*restricted` means that the sender may send only reactions and deletions. The server cannot check this in an encrypted message, so the receiver must drop a marked message of any other type."""
     removed_by: str | None = None
 
 
@@ -612,7 +612,7 @@ class WebhookDevice(Model):
 class WebhookGroupChange(Model):
     """This object has the same fields as `GroupEvent`. However, `time` is absent when a channel is deleted, and when a channel's members change."""
     channel: bool = False
-    """True if the group is a channel. A channel's event in a user's mailbox concerns only that user, and has no `order`. All other group events have an `order`."""
+    """True if the group is a channel. If a channel event arrives in a user's mailbox, the event concerns only that user, and has no `order`. All other group events have an `order`."""
     seq: int | None = None
     group: str
     order: int | None = None
