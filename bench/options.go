@@ -109,7 +109,7 @@ func (o *options) flags(s scenario.Scenario) *flag.FlagSet {
 	fs.IntVar(&o.pid, "pid", 0, "the node's process id, if it differs from the one that the node reports")
 	fs.StringVar(&o.dir, "dir", "", "with --self: parent of the temporary data directory (default: the system's temporary directory)")
 	fs.BoolVar(&o.memory, "allow-tmpfs", false, "allow a data directory on an in-memory file system; the report then includes a note")
-	fs.DurationVar(&o.checkpoints, "checkpoint-every", settings.CheckpointEvery, "with --self: the node's checkpoint interval. A production node's default interval is longer, so it writes less to disk")
+	fs.DurationVar(&o.checkpoints, "checkpoint-every", settings.CheckpointEvery, "with --self: checkpoint interval of the node under test. A shorter interval than in production causes more disk writes")
 	fs.BoolVar(&o.beforeSend, "before-send", false, "with --self: configure a before-send hook that runs in the benchmark process and allows every message")
 	fs.Func("serve-flag", "with --self: extra flag for rookery serve, listed in the report; repeatable", func(s string) error {
 		if name, _, _ := strings.Cut(strings.TrimLeft(s, "-"), "="); name == "listen" || name == "admin" {

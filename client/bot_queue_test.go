@@ -152,8 +152,8 @@ func TestOutageKeepsTheOrderWheneverItEnds(t *testing.T) {
 	}
 }
 
-// A series of poison messages blocks no other conversation. It blocks its own conversation until the handler succeeds for another
-// message.
+// A series of poison messages blocks only its own conversation. That conversation resumes once the handler succeeds for a
+// message from a different conversation.
 func TestPoisonMessagesLetOthersPass(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := linked(t)

@@ -670,7 +670,7 @@ paths:
           in: query
           description: >-
             Returns only the messages, receipts and group events of this conversation, such as `bob`, `user:bob` or `group:g_...`. You do not need to
-            escape a plus sign, because the server reads a space as a plus sign.
+            escape a plus sign: URL decoding turns it into a space, and the server turns the space back into a plus sign.
           schema:
             type: string
             pattern: "^(user:)?([A-Za-fh-z0-9+_.@ -][A-Za-z0-9+_.@ -]{0,63}|g([A-Za-z0-9+.@ -][A-Za-z0-9+_.@ -]{0,62})?)$|^group:g_[A-Za-z0-9+_.@ -]{1,62}$"
@@ -2126,7 +2126,7 @@ paths:
         "204": { description: "You are a member." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "With the reason `invite_required`, the code is unknown, expired or revoked. With the reason `banned`, you are banned from the group.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "With the reason `invite_required`, the invite code is unknown, expired or revoked. With the reason `banned`, you are banned from the group.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
         "409": { description: "The reason is `too_many_members` or `too_many_groups`.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }

@@ -51,8 +51,8 @@ func TestSkewAmongLeadersSkipsNoSeqs(t *testing.T) {
 	}
 }
 
-// After a clock is corrected, the node's start time can be in the future. The counter must not
-// then skip a lap for each number.
+// After a clock is corrected, the node's start time can be in the future. A mailbox's seq may
+// then jump ahead once (see actor.Context.StartFloor), but the following seqs must be consecutive.
 func TestCorrectedClockSkipsSeqsOnce(t *testing.T) {
 	r := newRollbacks(t, 1)
 	r.pass(time.Hour)

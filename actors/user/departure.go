@@ -12,8 +12,8 @@ import (
 // and the account's former groups. Former groups are included because the account may still have read access to a group
 // that was closed.
 
-// Before its deletion, an account leaves leaveAtOnce groups per step. It pauses between steps so that the outbox can
-// drain.
+// Before an account is deleted, it leaves its groups in batches, one batch per step. The batch size is leaveAtOnce.
+// The account pauses between steps so that the outbox can drain.
 const (
 	leaveAtOnce = 256
 	leavePause  = 200 * time.Millisecond

@@ -54,7 +54,8 @@ func Compare(w io.Writer, a, b *Result) error {
 	return err
 }
 
-// measuredNothing reports whether a run or a merge has failed before its first phase. Its result may lack the load and the setup.
+// measuredNothing reports whether r comes from a run or a merge that failed before the first phase. In that case,
+// fields such as r.Load, r.Machine and r.Node may be unset.
 func (r *Result) measuredNothing() bool { return r.Incomplete != "" && len(r.Phases) == 0 }
 
 // LoadDifferences describes how the load of b differs from the load of a, if both results have a load.

@@ -88,7 +88,7 @@ func (p *Phones) flags(fs *flag.FlagSet) {
 	fs.IntVar(&p.Users, "users", 10_000, "connected users")
 	fs.Float64Var(&p.Offline, "offline", p.Offline, "offline users, as a fraction of all users who have chats. Offline users receive push notifications, and are not counted in --users")
 	p.Ramp = []float64{p.Rate}
-	fs.Var(rampFlag{p}, "rate", "`deliveries` per second; a list such as 200,400,800 runs a ramp, with one phase per rate")
+	fs.Var(rampFlag{p}, "rate", "target rate in `deliveries` per second; a list such as 200,400,800 runs a ramp, with one phase per rate")
 	fs.Float64Var(&p.Connects, "connects", 0, "reconnects per second. In one reconnect, an offline phone connects, fetches its queued messages and disconnects after 2 s")
 	fs.DurationVar(&p.Warm, "warm", 3*time.Second, "warm-up before each phase; excluded from the results")
 	fs.DurationVar(&p.During, "during", p.During, "duration of each phase")

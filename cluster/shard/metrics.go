@@ -51,7 +51,7 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 	}
 	return &Metrics{
 		SyncSeconds:       histogram("sync_seconds", "Duration of one fsync of the Raft log.", prometheus.ExponentialBuckets(50e-6, 2, 18)),
-		CommitterSyncs:    counter("committer_syncs_total", "Log fsyncs that ran outside the event loop because the disk was slow."),
+		CommitterSyncs:    counter("committer_syncs_total", "Number of Raft log fsyncs that ran outside the event loop because the disk was slow."),
 		BatchGroups:       histogram("batch_groups", "Raft groups whose writes shared one fsync.", prometheus.ExponentialBuckets(1, 2, 10)),
 		BatchBytes:        histogram("batch_bytes", "Bytes of log entries that shared one fsync.", prometheus.ExponentialBuckets(64, 4, 10)),
 		Entries:           counter("entries_total", "Entries appended to the Raft log."),

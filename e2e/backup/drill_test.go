@@ -46,7 +46,7 @@ func TestRestoreDrill(t *testing.T) {
 	harness.RunOffline(t, 0, "will contact external services:"+list, "restore", "--from", backup, "--data", t.TempDir())
 	harness.RunOffline(t, 0, "Left out these items, which would contact external services:"+list, "restore", "--from", backup, "--data", data, "--drill")
 
-	// The copy stays a drill with the real service's settings, also after a restart.
+	// The restored copy stays in drill mode, even when it is started with production settings, and even after a restart.
 	own, backups := harness.NewEventReceiver(t, 1000), t.TempDir()
 	url = own.Flags[3]
 	drill := harness.NewServerIn(t, data, append(flags, "--webhook-url", url, "--before-send-url", url, "--backup-to", backups, "--push-delay", "1ms",

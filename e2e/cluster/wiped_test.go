@@ -33,7 +33,8 @@ func refusesToStart(s *harness.Server, why ...string) {
 	}
 }
 
-// A node that starts on an empty disk with its old flags serves no second cluster, and says how it rejoins.
+// A node that starts on an empty disk with its old flags must refuse to run as a second cluster, and must print
+// instructions for rejoining the original cluster.
 func TestClusterWipedNodes(t *testing.T) {
 	t.Parallel()
 	first, _ := harness.FirstOfTokenCluster(t)

@@ -1,3 +1,4 @@
-// Package crashes tests what a node keeps through kill -9, power cuts, full and failing disks, flipped bits
-// and a wrong clock. Package history checks what the clients saw, and package faultfs is the faulty disk.
+// Package crashes contains tests of which data survives kill -9, power cuts, full and failing disks, flipped bits
+// and a wrong clock. The tests use the history package to check what the clients saw, and the faultfs package to
+// simulate a faulty disk.
 package crashes

@@ -155,7 +155,7 @@ func TestMediaRefusalsLeaveNothing(t *testing.T) {
 	alice.Exchange(200, "POST", "/v1/messages", `{"id":"`+harness.NewID()+`","to":{"user":"alice"},"payload":"aGk="}`)
 }
 
-// halfRequest sends a text, ends the writing side, and returns the body of the response.
+// halfRequest sends text as a raw HTTP request, half-closes the TCP connection, and returns the body of the response.
 func halfRequest(s *harness.Server, text string) string {
 	s.T.Helper()
 	conn, err := net.Dial("tcp", s.Address)

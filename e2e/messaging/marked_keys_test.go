@@ -29,8 +29,9 @@ func getsKey(r harness.KeyReader, from string) {
 	}
 }
 
-// Nothing may block a key message, so the before-send hook is not called. The server marks the message as a key, so
-// that apps do not show a text that is disguised as one.
+// A message that carries an encryption key must never be blocked, so it bypasses the before-send hook. A sender could
+// disguise ordinary text as a key to avoid the hook. The server therefore adds the mention *key, which tells apps not
+// to display the message.
 func TestKeysPassTheHookWithAMark(t *testing.T) {
 	t.Parallel()
 	hook := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the hook was asked") }))

@@ -11,7 +11,8 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/harness"
 )
 
-// An upgrade changes only default values. Release 0.5 propagated every setting, and 0.4 propagated none.
+// An upgrade keeps each node's settings, except where a default has changed. Only the first node is given flags here.
+// Releases 0.5 and 0.6 propagated those settings to the second node. Release 0.4 did not, so that node uses the defaults.
 func TestAnUpgradeKeepsTheSettings(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]struct{ registration, source, timeToLive string }{

@@ -122,7 +122,7 @@ func rateRows() []Setting {
 		kind: scalar(func(c *Config) *int { return &c.MailboxBytes }, within(size[int](), 2<<20, 1<<30)), byDefault: limits.MailboxBytes,
 		usedBy: dataNodes, safer: service.Larger, deletes: true,
 	}, {
-		Name: "history-quota", Scope: Service, Doc: "Maximum size of stored message history. Each group has its own quota, and all direct chats of one user share a quota. When a quota is full, old messages are deleted to make room for each new message. Direct chats in which the user has never written share a second quota of the same size",
+		Name: "history-quota", Scope: Service, Doc: "Maximum size of stored message history. Each group has one quota of this size. Each user has two: one for all direct chats in which the user has sent a message, and one for the user's other direct chats. When a quota is full, old messages are deleted to make room for each new message",
 		kind: scalar(func(c *Config) *int64 { return &c.HistoryQuota }, historyQuota()), byDefault: int64(limits.NoHistoryQuota),
 		usedBy: dataNodes, safer: service.Larger, deletes: true,
 	}, {

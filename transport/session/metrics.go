@@ -93,7 +93,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 			Buckets: append([]float64{0}, prometheus.ExponentialBuckets(1, 4, 8)...),
 		}),
 		AbandonedAcks: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Namespace: "rookery", Name: "cursors_given_up_total", Help: "Final acks of closed sessions that the node gave up on before they were confirmed as durable."}, []string{"reason"}),
+			Namespace: "rookery", Name: "cursors_given_up_total", Help: "Times that the node stopped trying to store a closed session's last ack. The ack may not be durable."}, []string{"reason"}),
 		Faults: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Namespace: "rookery", Name: "faults_total", Help: "Errors sent to clients, by code."}, []string{"code"}),
 	}

@@ -82,7 +82,8 @@ func ChatLines(t *testing.T, s *Server, state, user, password, input string, mor
 	return Masked(stdout.String()), Masked(stderr.String()), cmd.ProcessState.ExitCode()
 }
 
-// ScriptedChat is a device on which each call is one piped run of the chat.
+// ScriptedChat is a test device that uses the terminal client, rookery chat. Each call to Run starts the client with the
+// same state folder, and pipes the input to its stdin.
 type ScriptedChat struct {
 	t           *testing.T
 	s           *Server

@@ -7,7 +7,8 @@ import (
 	"github.com/rookery-im/rookery/internal/domain/fault"
 )
 
-// A webhook receiver must still be able to reply after users' sends are refused, or the backlog might never shrink.
+// The backend must still be able to send messages when users' sends are refused. A webhook receiver may need to send a
+// message before it can finish an event, so refusing that send could keep the queue of webhook events from shrinking.
 func TestNearlyFullDiskRefusesUsersFirst(t *testing.T) {
 	const reserve = 256 << 20
 	for _, c := range []struct {

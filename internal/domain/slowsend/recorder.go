@@ -18,7 +18,8 @@ import (
 // Send is a send as its gateway has seen it.
 type Send struct {
 	To string // a user or a group
-	// From is set for a REST send, which makes requests to the sender's actor before the send is forwarded.
+	// From is the sender's user id, and is set only for a REST send. Such a send makes requests to the sender's actor
+	// before it is forwarded, so waits in the sender's shard also add to its latency.
 	From    string
 	Outcome string
 	// Forwarded is when the send first left for the recipient's actor, or zero if it never did.

@@ -182,8 +182,8 @@ export class Bot implements Handler {
   }
 
   /**
-   * At most half of the handlers may run retries, or messages whose sender already occupies a handler. The other half
-   * remains available for new messages from other senders.
+   * Two kinds of task together may use at most half of the handlers: retries, and messages from a sender who already
+   * occupies a handler. The other half remains available for new messages from other senders.
    */
   #mayStart(task: Task): boolean {
     if (this.#running.has(task.message.conversation) || (hasFailed(task) && this.#parts.client.state.status !== "online")) return false;

@@ -128,8 +128,8 @@ export interface SendOptions {
   /** How long the message may wait on the server. */
   ttlSeconds?: number;
   /**
-   * The conversation's latest timer, even if that timer is off. It is sent in the ciphertext. For plaintext, the server sets the lifetime
-   * automatically.
+   * The conversation's current disappearing-message setting. Pass it even if disappearing messages were turned off (`seconds` is 0).
+   * An encrypted message carries the setting in its ciphertext. For a plaintext message, the server adds the setting automatically.
    */
   lifetime?: Lifetime;
   push?: "NONE" | "NORMAL" | "URGENT";
