@@ -129,3 +129,31 @@ func TestCollectorSkipsColdParts(t *testing.T) {
 		t.Errorf("a collection scans %d bytes for each part", each)
 	}
 }
+
+// A part with several leaves must keep its rows in order, and accept writes after it is unpacked.
+func TestLargePartSurvivesPacking(t *testing.T) {
+	const rows = 5 * leafRows
+	c := cacheOfUsers(t, testCacheBytes)
+	c.s.empty = false
+	c.keepScan(scanResult{prefix: userKey(0, "")})
+	for step := range 2 { // the odd rows are written into the unpacked part
+		for row := step; row < rows; row += 2 {
+			c.write(userKey(0, fmt.Sprintf("%04d", row)), make([]byte, row), kept)
+		}
+		p := c.find(userKey(0, ""))
+		c.cold.put(p)
+		c.drop(p)
+	}
+
+	seen := 0
+	err := c.Scan(userKey(0, ""), nil, func(key, value []byte) bool {
+		if !bytes.Equal(key, userKey(0, fmt.Sprintf("%04d", seen))) || len(value) != seen {
+			t.Fatalf("row %d is %q, with %d bytes", seen, key, len(value))
+		}
+		seen++
+		return true
+	})
+	if err != nil || seen != rows {
+		t.Errorf("the scan found %d of %d rows (%v)", seen, rows, err)
+	}
+}
