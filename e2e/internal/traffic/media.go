@@ -33,7 +33,8 @@ type uploader struct {
 // upload is an id that got 201.
 type upload struct{ id, token, data string }
 
-// CastUploader adds an uploader that calls these servers at random.
+// CastUploader adds an uploader that calls these servers at random. It uploads the first file at once and never
+// deletes it, so JudgeMedia has a file that must survive every fault, however few uploads succeed between the faults.
 func (d *Director) CastUploader(servers ...*harness.Server) {
 	d.uploader = &uploader{servers: servers, rng: rand.New(rand.NewPCG(d.RNG.Uint64(), 0)), problem: d.problem}
 	for _, p := range d.Phones {
@@ -41,6 +42,14 @@ func (d *Director) CastUploader(servers ...*harness.Server) {
 			d.uploader.tokens = append(d.uploader.tokens, p.token)
 		}
 	}
+
+	harness.Eventually(d.T, "the first upload", func() error {
+		d.uploader.upload(d.T.Context(), d.uploader.randomFile(), 0)
+		if !d.uploader.confirmed {
+			return errors.New("no node confirmed it")
+		}
+		return nil
+	})
 }
 
 func (u *uploader) run(ctx context.Context) {
@@ -51,16 +60,21 @@ func (u *uploader) run(ctx context.Context) {
 		case <-time.After(time.Duration(u.rng.IntN(100)) * time.Millisecond):
 		}
 		switch n := u.rng.IntN(8); {
-		case n < 2 && len(u.kept) > 0 && u.confirmed: // or else a stopped node would make it forget every id
+		case n < 2 && len(u.kept) > 1 && u.confirmed: // or else a stopped node would make it forget every id
 			u.delete(ctx)
-		case n == 2 && u.last != "": // perhaps an interrupted upload, or a file that is being deleted
+		case n == 2: // perhaps an interrupted upload, or a file that is being deleted
 			u.upload(ctx, u.last, 1)
-		case n == 3 && len(u.kept) > 0:
+		case n == 3:
 			u.upload(ctx, u.kept[u.rng.IntN(len(u.kept))].data, 1)
-		default: // up to two blocks
-			u.upload(ctx, fmt.Sprint(u.rng.Uint64())+string(harness.RandomFile(1, u.rng.IntN(1<<(8+u.rng.IntN(10))))), 0)
+		default:
+			u.upload(ctx, u.randomFile(), 0)
 		}
 	}
+}
+
+// randomFile returns unique bytes of up to two blocks.
+func (u *uploader) randomFile() string {
+	return fmt.Sprint(u.rng.Uint64()) + string(harness.RandomFile(1, u.rng.IntN(1<<(8+u.rng.IntN(10)))))
 }
 
 func (u *uploader) upload(ctx context.Context, data string, repeated int) {
@@ -74,7 +88,7 @@ func (u *uploader) upload(ctx context.Context, data string, repeated int) {
 
 // delete forgets an id whose deletion has no clear answer. If it still exists, a lookup lists it.
 func (u *uploader) delete(ctx context.Context) {
-	i := u.rng.IntN(len(u.kept))
+	i := 1 + u.rng.IntN(len(u.kept)-1)
 	chosen := u.kept[i]
 	u.kept, u.last = slices.Delete(u.kept, i, i+1), chosen.data
 	if u.attempt(ctx, chosen.token, "DELETE", "/v1/media/"+chosen.id, "", nil) {
@@ -120,9 +134,6 @@ func (d *Director) JudgeMedia() {
 		}
 	}
 	d.T.Logf("media: %d ids kept, %d deleted, %d uploads of repeated bytes, %d ids listed after a call without an answer", len(u.kept), len(u.deleted), u.repeated, unanswered)
-	if len(u.kept) == 0 {
-		d.T.Error("no upload was kept, so media was not tested")
-	}
 }
 
 // awaitFile downloads an id, which must give the status, and with 200 the bytes of that hash. It
