@@ -17,6 +17,11 @@ info:
     - A **frame** is one message of the WebSocket protocol. Several REST calls take or return the JSON form of a frame.
     - A **backend** is your application's own server. It uses an API key to call the **server API**, whose paths begin with `/v1/server`.
     - An **issuer token** is a token from an external identity provider.
+    - A group's **log** is the sequence of its messages and events. A **channel** is a group in which admins post to subscribers.
+    - The **history** holds the messages that the server keeps after delivery if the `history` setting is enabled.
+    - The **before-send hook** is an HTTP request that the server sends to your backend before it stores a message. The backend allows, refuses or
+      rewrites the message. See docs/developers/before-send.md.
+    - The **`users-cannot`** setting forbids certain actions for all users. See docs/reference/moderation.md.
 
     Requests and responses follow these rules:
 
@@ -25,7 +30,7 @@ info:
       posting a status, looking up users and uploading prekeys.
     - The server refuses a request if a field is unknown, is repeated, has the wrong type or is not valid UTF-8. The error identifies the field,
       and the request has no effect.
-    - A call that deletes, removes or bans something also refuses any unexpected parameter or body. An empty object, `{}`, is treated as no body.
+    - If a call deletes, removes or bans something, the server also refuses any unexpected parameter or body. An empty object, `{}`, is treated as no body.
     - 64-bit numbers, such as `seq`, `order` and `time`, are encoded as JSON strings. Requests may also use JSON numbers. In the schemas, these fields have
       the format `uint64`.
     - A field that is `null` is treated as omitted.
@@ -65,7 +70,7 @@ info:
       listing groups, looking up users and fetching keys.
     - Four calls count as more requests when they handle a lot of data: searching the history, removing a message, listing conversations and updating the
       vault. See each call's description.
-    - Registration and calls that take a password are also limited to 5 per second, with a burst of 50. This limit applies to each user, and to each
+    - Registrations, and other calls that take a password, are also limited to 5 per second, with a burst of 50. This limit applies to each user, and to each
       client address (for IPv6, to each /64 network).
     - The server may delay a rate-limit error by up to 250 ms.
   license: { name: see LICENSE }
@@ -193,8 +198,8 @@ paths:
         "200":
           description: >-
             The profile. Fields that are empty or hidden from you are omitted. Only your own profile includes `privacy`. If the `users-cannot` setting
-            includes `look-up`, you can read only the profiles of users that you know. If you know a user only as the author of a message, that user's
-            profile has only `name`, `picture` and `bot`.
+            includes `look-up`, you can read only the profiles of *known users*, such as your chat partners and the members of your groups (see
+            docs/reference/moderation.md). If you know a user only as the author of a message, that user's profile has only `name`, `picture` and `bot`.
           content: { application/json: { schema: { $ref: "#/components/schemas/Profile" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
@@ -529,8 +534,8 @@ paths:
         - name: serverId
           in: query
           description: >-
-            The `serverId` that was returned with the device's last token. If it does not match this server, a 401 response has the reason
-            `other_server`.
+            The `serverId` that was returned with the device's last token. If authentication fails and this id does not match the server's id, the 401
+            response has the reason `other_server`.
           schema: { type: string }
         - name: reportLost
           in: query
@@ -576,7 +581,7 @@ paths:
       summary: Exchange the web app's authorization code for the identity provider's tokens
       description: |
         The node sends the authorization code to the provider's token endpoint. The node identifies itself with the `issuer-client-id` setting, and
-        with the client secret if one is configured. It supports no other OAuth grant type, and never returns a refresh token.
+        with the client secret if one is configured. The call supports only the authorization code grant, and never returns a refresh token.
 
         Each call counts as a login attempt towards the rate limit of the client's address. A node runs at most 32 exchanges concurrently, and each
         exchange times out after 10 s.
@@ -688,8 +693,8 @@ paths:
         - name: ephemeral
           in: query
           description: >-
-            Also returns `typing` and `signal` frames, which follow the entries in the page. Each such frame is returned at most once, and ends a long
-            poll. While the device is between two such requests, the server buffers these frames. It keeps the last 64 frames, for 10 s.
+            Also returns `typing` and `signal` frames, which follow the entries in the page. Each of these frames is returned at most once, and its arrival
+            ends a long poll. Between two requests that set `ephemeral`, the server buffers the last 64 of these frames for 10 s.
           schema: { type: boolean, default: false }
       responses:
         "200":
@@ -703,7 +708,7 @@ paths:
                   messages: { type: array, items: { $ref: "#/components/schemas/Frame" } }
                   next: { $ref: "#/components/schemas/Number64", description: Pass this value as `after` to get the next page. }
                   end: { type: boolean, description: True if no more entries are stored. }
-                  skipped: { $ref: "#/components/schemas/Number64", description: "The number of entries that the server dropped from the full mailbox before this device fetched them. Absent if there are none. Later responses repeat the number until you move past this page. To move past it, ack up to its `next`, or pass its `next` as `after`." }
+                  skipped: { $ref: "#/components/schemas/Number64", description: "The number of entries that the server dropped from the full mailbox before this device fetched them. Absent if there are none. Later responses repeat this count until you ack up to this page's `next`, or pass that `next` as `after`." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "429": { $ref: "#/components/responses/RateLimited" }
@@ -719,8 +724,8 @@ paths:
         Opens a session for this device. A device can have only one session. If the device opens another WebSocket or event stream, the new session
         *displaces* (closes) this one. See docs/protocol.md.
 
-        Each server frame is sent as one event. The `event` field is the frame's name, and `data` is the frame's JSON on one line. If the frame has a
-        `seq`, that number is the event's `id`. Receiving an event does not ack it, so call `POST /v1/messages/ack`.
+        Each server frame is sent as one event. The `event` field is the frame's name, and `data` is the frame's JSON on one line. If the frame has a `seq`,
+        that number is the event's `id`. Receiving an event does not ack it. To ack, call `POST /v1/messages/ack`.
 
         The server sends a comment line at every heartbeat interval. When the server closes a stream, it sends a final `close` event with a `code` and
         a `reason`.
@@ -738,7 +743,7 @@ paths:
         - name: lastEventId
           in: query
           allowEmptyValue: true
-          description: An alternative to the `Last-Event-ID` header, for EventSource polyfills. If the request has both, the server uses the later event id.
+          description: An alternative to the `Last-Event-ID` header, for EventSource polyfills. If the request has both, the server uses the higher event id.
           schema: { type: string, pattern: "^([0-9]+|displaced)?$", format: uint64-or-displaced }
         - { name: padding, in: query, allowEmptyValue: true, description: Some polyfills send this parameter. The server ignores it., schema: { type: string } }
         - name: heartbeat
@@ -830,8 +835,8 @@ paths:
       operationId: typing
       summary: Send a typing indicator
       description: >-
-        The body has the same fields as the WebSocket `typing` frame, and the same rate limit applies. The server never stores a typing indicator. It
-        drops an indicator for a group if the sender is not a member.
+        The body has the same fields as the WebSocket `typing` frame, and the same rate limit applies. The server never stores a typing indicator. If the
+        conversation is a group and the sender is not a member, the server drops the indicator.
       requestBody:
         required: true
         content:
@@ -863,8 +868,8 @@ paths:
       operationId: signal
       summary: Send a signal to a user's connected devices
       description: >-
-        The body has the same fields as the WebSocket `signalTo` frame, and the same rate limit applies. `bytes` can be at most 8 KiB. The server
-        never stores a signal.
+        Clients exchange signals to set up voice and video calls. The body has the same fields as the WebSocket `signalTo` frame, and the same rate limit
+        applies. `bytes` can be at most 8 KiB. The server never stores a signal.
       requestBody:
         required: true
         content:
@@ -986,19 +991,19 @@ paths:
       description: |
         The caller must be the message's author or an admin of the group. The call works whether or not history is enabled, and is safe to retry.
 
-        The server queues a notice of each removal for delivery. The call fails with `mailbox_full` if too many notices about this author's messages are
-        still queued for a recipient, or for the author's own devices. In a channel, the call returns 503 while 256 earlier notices are waiting to be sent
-        to former subscribers.
+        The server queues a notice of each removal for delivery. If too many notices about one author's messages are still queued for a recipient or for the
+        author's own devices, the call fails with `mailbox_full`. In a channel, the call returns 503 while 256 notices of earlier removals are waiting to be
+        sent to former subscribers.
 
         In a group, the server scans the group's log for the message, and a long scan counts towards the rate limit. The first 16,384 entries are free, and
-        each further 16,384 entries count as 32 requests. To find a reaction, the server may also scan the history. In that scan, each further 2,048
-        messages count as 4 requests.
+        each further 16,384 entries count as 32 requests. To find a reaction, the server may also scan the history. In the history, the first 2,048 messages
+        are free, and each further 2,048 count as 4 requests.
       parameters:
         - name: editBy
           in: query
           description: >-
-            For groups only. The user id of a member who sent an encrypted edit. The message id in the path is then the id of that edit, and the call
-            removes nothing else. Use this parameter if the edit does not tell the server which message it edits.
+            For groups only. Use this parameter to remove an encrypted edit that does not tell the server which message it edits. Pass the user id of the
+            member who sent the edit, and put the edit's own id in the path. The call removes only that edit.
           schema: { $ref: "#/components/schemas/UserId" }
         - $ref: "#/components/parameters/RemoveMedia"
       responses:
@@ -1097,8 +1102,8 @@ paths:
       operationId: listTimers
       summary: List the changes to a conversation's disappearing-message timer
       description: >-
-        A message sets the timer, so a device or member that joins later has missed that message. Use this call to get the timer in that case. For a direct
-        chat, the list includes only timers that were set by plaintext messages.
+        The timer is set by a message in the conversation. A device or member that joins after that message does not receive it, and can use this call to get
+        the timer. For a direct chat, the list includes only timers that were set by plaintext messages.
       responses:
         "200":
           description: The timer changes that the server knows about.
@@ -1206,7 +1211,7 @@ paths:
                 - required: [fcm]
               properties:
                 shared: { type: boolean, description: Allows other accounts to keep using the same push token. }
-                badges: { type: boolean, description: "Set this if the app can handle notifications of the type `badge`. These only update the badge count, so the app must not display them." }
+                badges: { type: boolean, description: "Set this if the app can handle notifications of the type `badge`. These notifications only update the badge count, so the app must not display them." }
                 webPush:
                   type: object
                   description: A browser's `PushSubscription` as JSON, or a UnifiedPush endpoint with its keys.
@@ -2009,7 +2014,7 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You are not allowed to add members.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "The group has reached its limit of 64 valid invitations. Yours cannot replace any of them, because all were created by members with a higher role than yours.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "The group has reached its limit of 64 valid invitations. A new invitation normally replaces an existing one, but all 64 were created by members with a higher role than yours.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -2079,7 +2084,7 @@ paths:
     post:
       tags: [groups]
       operationId: previewGroup
-      summary: Preview the group of an invitation, without joining
+      summary: Use an invitation to preview a group without joining it
       requestBody:
         required: true
         content:
@@ -2142,7 +2147,7 @@ paths:
       operationId: groupHistory
       summary: Read a group's messages and events
       description: >-
-        Returns the stored entries that were added to the group after you last joined it, including your own messages. The entries are sorted by `order`,
+        Returns the entries that were added to the group's log after you last joined the group, including your own messages. The entries are sorted by `order`,
         and have no `seq`. Reading them does not ack them. To get the next page, set `after` to the response's `next`, and continue until `end` is true.
       parameters:
         - name: after
@@ -2251,9 +2256,8 @@ paths:
       operationId: exportAccount
       summary: Export all data that the server stores about you
       description: >-
-        On each node, a user can start a burst of 10 exports, and after that one export per minute. A user can run 2 exports concurrently on a node. Each
-        node runs at most 16 concurrent exports that users requested, and another 16 that backends requested. An export fails if the storage for one of its
-        files is unavailable.
+        On each node, a user can start a burst of 10 exports, and after that one export per minute. A user can run 2 exports concurrently on a node. Each node
+        runs at most 16 concurrent exports for users, and another 16 for backends. An export fails if the storage for one of its files is unavailable.
       responses:
         "200": { $ref: "#/components/responses/Export" }
         "400": { $ref: "#/components/responses/InvalidArgument" }
@@ -2272,7 +2276,7 @@ paths:
         document can be at most 100 MiB, and a file of any other type at most 16 MiB.
 
         Each upload gets its own media id, even if the same content was uploaded before. At most 65,536 media ids can refer to the same content at a time.
-        A further upload of that content returns 409.
+        At that limit, another upload of the content returns 409.
 
         If you omit `name`, the server uses the form's `filename`. Browsers write a double quote in `filename` as `%22`. The server therefore decodes
         `%22`, unless the name also contains other escape sequences.
@@ -2405,7 +2409,7 @@ paths:
       summary: Create a signed download link that needs no token
       responses:
         "201":
-          description: The signed link. A file's link changes on the hour. Until then, all callers get the same link.
+          description: The signed link. A file's link changes at the start of each hour. Within that hour, all callers get the same link.
           content:
             application/json:
               schema:
@@ -2428,7 +2432,7 @@ paths:
       operationId: getMediaExpiry
       summary: Get the expiry time of a media id
       description: >-
-        A media id remains valid after its expiry time for as long as it is in use. An id is in use if it is a profile picture or a group picture, or if a
+        A media id remains valid after its expiry time for as long as it is in use. An id is in use if it is a profile picture or a group icon, or if a
         vault or a stored message refers to it. The returned time can therefore be in the past.
       responses:
         "200":
@@ -2502,7 +2506,7 @@ paths:
                   version: { $ref: "#/components/schemas/VaultVersion" }
                   missing:
                     description: >-
-                      The ids that this write added to `media`, but whose files the server will not keep for the vault. The usual cause is that the ids
+                      The newly added ids whose files the server will not keep for the vault. The usual cause is that the ids
                       have expired or were deleted. These ids remain in `media`.
                     type: array
                     items: { $ref: "#/components/schemas/MediaId" }
@@ -2538,7 +2542,7 @@ paths:
       tags: [vault]
       operationId: deleteVault
       summary: Delete your vault
-      description: The media ids that the vault listed then expire normally.
+      description: After the deletion, the media ids that were in the vault expire normally.
       responses:
         "204": { description: You no longer have a vault. }
         "400": { $ref: "#/components/responses/InvalidArgument" }
@@ -2958,14 +2962,14 @@ paths:
           in: query
           description: >-
             Removes the message only if this user wrote it. In a deleted group, the server may no longer be able to look up a plaintext message by its id.
-            The server then trusts this value, and sends the group's former members a `delete` on behalf of this user.
+            The server then assumes that this user is the author, and sends the group's former members a `delete` on the user's behalf.
           schema: { $ref: "#/components/schemas/UserId" }
         - name: olderChanges
           in: query
           description: >-
             Also removes encrypted edits that were made with a 0.2 SDK. That SDK did not tell the server which message an edit belongs to. The server
-            therefore removes all later encrypted changes that the author sent to this conversation with that SDK. Changes are edits, reactions, deletions
-            and timer changes.
+            therefore removes every encrypted edit, reaction, deletion and timer change that the author sent with that SDK. This applies only to this
+            conversation, and only to changes that were sent after the message.
           schema: { type: boolean, default: false }
         - $ref: "#/components/parameters/RemoveMedia"
       responses:
@@ -3212,7 +3216,7 @@ paths:
       security: [{ apiKey: [] }]
       responses:
         "201":
-          description: The signed link. A file's link changes on the hour. Until then, all callers get the same link.
+          description: The signed link. A file's link changes at the start of each hour. Within that hour, all callers get the same link.
           content:
             application/json:
               schema:
@@ -3759,7 +3763,9 @@ paths:
       tags: [server]
       operationId: serverDeleteGroup
       summary: Delete a group
-      description: The server keeps a group's history after the group is closed, or after its last member leaves. You can also use this call to erase such a history.
+      description: >-
+        The server keeps a group's history after the group is closed, or after its last member leaves. You can also use this call to erase the history of a
+        closed or empty group.
       security: [{ apiKey: [] }]
       responses:
         "204": { description: "The group is deleted." }
@@ -4244,7 +4250,7 @@ paths:
       tags: [node]
       operationId: servingz
       summary: Probe for load balancers
-      description: This probe tolerates shards without a leader, as long as at least one shard has a leader. `/readyz` does not.
+      description: This probe tolerates shards without a leader, as long as at least one shard has a leader. `/readyz` does not tolerate leaderless shards.
       security: []
       responses:
         "200": { $ref: "#/components/responses/Status" }
@@ -4459,7 +4465,7 @@ components:
       schema: { type: string, pattern: "^Bearer " }
     Location: { description: "The path of the new resource. If the server runs behind a path prefix, the path can be relative to the request's URL.", required: true, schema: { type: string, pattern: "(^|/v1/(server/)?)(media|uploads)/" } }
     ETag: { description: "The file's SHA-256 hash, in double quotes.", required: true, schema: { type: string, pattern: '^"[0-9a-f]{64}"$' } }
-    CacheControl: { description: "For a signed link, the header has `public` and `s-maxage=0`. For a request with a token, the header has `private`. If that request asked for `no-store`, the header also has `no-store`.", required: true, schema: { type: string, pattern: "(immutable|no-store)$" } }
+    CacheControl: { description: "For a signed link, the header has `public` and `s-maxage=0`. For a request with a token, the header has `private`. If a request with a token asked for `no-store`, the header also has `no-store`.", required: true, schema: { type: string, pattern: "(immutable|no-store)$" } }
     AccelExpires: { description: "Makes nginx revalidate its cached response to a signed link.", schema: { type: string, enum: ["@1"] } }
     ContentDisposition: { description: "Includes the file's name. The disposition is `inline` for raster images, audio and video.", required: true, schema: { type: string } }
     ContentSecurityPolicy: { required: true, schema: { type: string, pattern: sandbox } }
@@ -4467,7 +4473,7 @@ components:
     ContentRange: { schema: { type: string, pattern: "^bytes " } }
     TusVersion: { required: true, schema: { type: string, enum: ["1.0.0"] } }
     UploadOffset: { description: The number of bytes that are synced to disk., required: true, schema: { type: integer, minimum: 0 } }
-    UploadExpires: { description: "The time at which the upload expires unless it is changed again. The value is an HTTP date.", required: true, schema: { type: string } }
+    UploadExpires: { description: "The time at which the upload expires, unless the upload changes before then. The value is an HTTP date.", required: true, schema: { type: string } }
     RookeryMediaId: { description: The file's media id. Present once the file is synced to disk on a majority of the nodes that store it., schema: { $ref: "#/components/schemas/MediaId" } }
 
   schemas:
@@ -4559,8 +4565,8 @@ components:
               id: { $ref: "#/components/schemas/MessageId" }
               kind: { $ref: "#/components/schemas/Kind" }
               payload: { $ref: "#/components/schemas/Bytes" }
-              matches: { type: boolean, x-tristate: true, description: "When the report was filed, the server compared this message with its own copy. True if that copy confirmed that the reported user wrote the message. Absent if the server had no plaintext copy." }
-        notice: { type: string, description: "A warning that the reporter supplied these messages, so they do not prove what the reported user wrote." }
+              matches: { type: boolean, x-tristate: true, description: "When the report was filed, the server compared this message with its own copy. True if the server's copy confirmed that the reported user wrote the message. Absent if the server had no plaintext copy." }
+        notice: { type: string, description: "A warning that these messages come from the reporter, and therefore do not prove what the reported user wrote." }
     PrekeyCounts:
       type: object
       required: [counts]
@@ -4584,7 +4590,7 @@ components:
         hidden:
           type: array
           description: >-
-            The users whose keys the caller may not see, because of the rules that the operator has set for users. These users are also listed in
+            The users whose keys the caller may not see because of the `users-cannot` setting. These users are also listed in
             `onceHadKeys` and `hadKeys`. Returned only by `POST /v1/identities`.
           items: { $ref: "#/components/schemas/UserId" }
         devices:
@@ -4693,7 +4699,7 @@ components:
         readReceipts:
           type: string
           enum: [EVERYONE, NOBODY]
-          description: Who is told that you have read their direct messages or viewed their status posts. This setting does not affect groups.
+          description: Which users are notified when you read their direct messages or view their status posts. This setting does not affect groups.
     Profile:
       type: object
       required: [user]
@@ -4824,10 +4830,10 @@ components:
         kind: { $ref: "#/components/schemas/Kind" }
         replyTo: { $ref: "#/components/schemas/MessageId" }
         removedBy: { type: string, description: "The user who removed the message, or `*` if the backend removed it. Present only in a `delete` that the server generated." }
-        expires: { $ref: "#/components/schemas/Number64", description: "The time at which the message expires because of the `ttl` that its sender set. The format is the same as for `time`. Present only for a message in a mailbox." }
-        firstDevice: { type: integer, minimum: 2, description: "The id of the first device of the sender's account. Present only in a direct message that was sent through the server API (device 0), and only if an earlier account had the sender's user id." }
+        expires: { $ref: "#/components/schemas/Number64", description: "The message's expiry time, based on the `ttl` that its sender set. The format is the same as for `time`. Present only for a message in a mailbox." }
+        firstDevice: { type: integer, minimum: 2, description: "The id of the first device of the sender's account. Only direct messages sent through the server API (device 0) can have this field. It is present if an earlier account had the sender's user id." }
         lifetime: { $ref: "#/components/schemas/Lifetime" }
-        mentions: { type: array, maxItems: 64, items: { type: string }, description: "The ids of the mentioned users, or a marker that the server adds. The marker `*key` means that the message claims to carry an encryption key, and therefore bypassed the before-send hook or the operator's rules for users. Never display such a message. The marker `*restricted` means that the sender may send only reactions and deletions. The server cannot check this in an encrypted message, so the receiver must drop a marked message of any other type." }
+        mentions: { type: array, maxItems: 64, items: { type: string }, description: "The ids of the mentioned users, or a marker that the server adds. The marker `*key` means that the message claims to carry an encryption key, and therefore bypassed the before-send hook or the `users-cannot` setting. Never display such a message. The marker `*restricted` means that the sender may send only reactions and deletions. The server cannot enforce that restriction on an encrypted message, so the receiver must drop a `*restricted` message unless it is a reaction or a deletion." }
         payload: { $ref: "#/components/schemas/Bytes", description: "The payload. If the sender provided a separate payload for each device, this is the payload for this device." }
     Receipt:
       type: object
@@ -4987,7 +4993,7 @@ components:
       properties:
         user: { $ref: "#/components/schemas/UserId" }
         role: { $ref: "#/components/schemas/Role" }
-        epoch: { $ref: "#/components/schemas/Number64", description: "The group's `epoch` at the latest change that concerns this member. Joining counts as a change, and so does any actual or possible change to the member's devices or keys. Present only in an encrypted group." }
+        epoch: { $ref: "#/components/schemas/Number64", description: "The group's `epoch` when this member joined, or when the member's devices or keys last changed, whichever is later. A possible change to the devices or keys also counts. Present only in an encrypted group." }
     Group: { allOf: [{ $ref: "#/components/schemas/GroupWithoutRole" }, { required: [role] }] }
     PastVisible:
       type: boolean
@@ -5007,7 +5013,7 @@ components:
         pastVisible: { $ref: "#/components/schemas/PastVisible" }
         data: { $ref: "#/components/schemas/Data" }
         key: { type: string, description: "The group key, which is the application's own identifier for the group. Returned only to a backend." }
-        closed: { type: boolean, description: "True if a backend has closed the group. Changes to a closed group return 409 with the reason `group_closed`, except that a backend can still remove members." }
+        closed: { type: boolean, description: "True if a backend has closed the group. A request to change a closed group returns 409 with the reason `group_closed`. As an exception, a backend can still remove members." }
         memberCount: { type: integer, minimum: 0, description: The number of members. It can be 0 only in a closed group. }
         order: { $ref: "#/components/schemas/Number64", description: The `order` of the last message or event. }
         encrypted: { $ref: "#/components/schemas/Encrypted", description: Absent for a channel. }
@@ -5028,8 +5034,8 @@ components:
           type: string
           enum: [not_found, permission_denied, failed_precondition, rate_limited]
           description: >-
-            The error code that explains why this user was not added. If you retry a call that creates a group, the response normally omits the code. It
-            includes the code only if the call uses a group key and the user still cannot be added.
+            The error code that explains why this user was not added. If you retry a call that creates a group, the response normally omits the code. A retry
+            returns the code only if the call uses a group key and the user still cannot be added.
         reason: { type: string, examples: [too_many_groups, privacy, start_chats, strangers] }
     GroupSettings:
       type: object
@@ -5061,7 +5067,7 @@ components:
           type: object
           properties:
             users: { type: array, items: { $ref: "#/components/schemas/UserId" } }
-            roles: { type: object, additionalProperties: { $ref: "#/components/schemas/Role" }, description: "The role of each added user whose role is not `MEMBER`, keyed by user id." }
+            roles: { type: object, additionalProperties: { $ref: "#/components/schemas/Role" }, description: "The roles of the added users, keyed by user id. Users with the role `MEMBER` are omitted." }
         removed:
           title: MembersRemoved
           type: object
@@ -5074,7 +5080,7 @@ components:
             members: { type: array, items: { $ref: "#/components/schemas/Member" } }
         updated: { $ref: "#/components/schemas/GroupSettings" }
         deleted: { type: object }
-        closed: { type: boolean, description: "Set together with `deleted` if the group was closed rather than deleted. A closed group can still be read." }
+        closed: { type: boolean, description: "True if the group was closed rather than deleted. The event then has both `closed` and `deleted`. A closed group can still be read." }
     WebhookEvent:
       description: The body of a request that the server sends to a webhook or to the before-send hook. See docs/reference/webhooks.md.
       type: object
@@ -5125,7 +5131,7 @@ components:
               payload: { $ref: "#/components/schemas/Bytes" }
         replyTo: { $ref: "#/components/schemas/MessageId" }
         media: { $ref: "#/components/schemas/SendMedia" }
-        mentions: { type: array, maxItems: 64, items: { type: string }, description: "The ids of the mentioned users, or a marker that the server adds. The marker `*key` means that the message claims to carry an encryption key, and therefore bypassed the before-send hook or the operator's rules for users. Never display such a message. The marker `*restricted` means that the sender may send only reactions and deletions. The server cannot check this in an encrypted message, so the receiver must drop a marked message of any other type." }
+        mentions: { type: array, maxItems: 64, items: { type: string }, description: "The ids of the mentioned users, or a marker that the server adds. The marker `*key` means that the message claims to carry an encryption key, and therefore bypassed the before-send hook or the `users-cannot` setting. Never display such a message. The marker `*restricted` means that the sender may send only reactions and deletions. The server cannot enforce that restriction on an encrypted message, so the receiver must drop a `*restricted` message unless it is a reaction or a deletion." }
         removedBy: { type: string }
     WebhookReceipt:
       type: object
