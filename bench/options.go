@@ -124,7 +124,7 @@ func (o *options) flags(s scenario.Scenario) *flag.FlagSet {
 	fs.Var(&o.payload, "payload", "payload size in `bytes`, or a range such as 50-4000 for uniformly distributed sizes")
 	fs.DurationVar(&o.ackDelay, "ack-delay", 50*time.Millisecond, "how long a device waits to batch its acks, as the Go SDK does; acks of receipts wait 20 times as long")
 	fs.BoolVar(&o.ackEach, "ack-each", false, "ack each message immediately, without batching")
-	fs.IntVar(&o.atOnce, "at-once", 2000, "maximum concurrent connection attempts. The peak and quick scenarios default to 200. So does any run that uses simulated sockets, --source-addresses, or an --addr other than IPv4 loopback")
+	fs.IntVar(&o.atOnce, "at-once", 2000, "maximum concurrent connection attempts. The default is lowered to 200 in the peak and quick scenarios, and in any run that uses simulated sockets, --source-addresses, or an --addr other than IPv4 loopback")
 	fs.Uint64Var(&o.seed, "seed", 1, "random seed for the order in which users send")
 	fs.StringVar(&o.profile, "client-profile", "", "write a CPU profile of the benchmark process to this file; with several workers, the profile does not cover load generation")
 	fs.DurationVar(&o.probe, "disk-probe", 2*time.Second, "how long to measure the disk's fsync latency before and after the run")

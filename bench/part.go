@@ -29,7 +29,7 @@ const (
 
 // partFlags adds the flags that distribute one run over several generators.
 func (o *options) partFlags(fs *flag.FlagSet) {
-	fs.Func("part", "this load generator's `share` of a distributed run, such as 2/4; flags that set sizes and rates are totals for all load generators. In a Kubernetes indexed Job, pass auto/4 to use the pod's index", o.setPart)
+	fs.Func("part", "this load generator's `share` of a distributed run, such as 2/4; the sizes and rates in other flags are totals for all load generators. In a Kubernetes indexed Job, pass auto/4 to use the pod's index", o.setPart)
 	fs.Func("start-at", "with --part: the `time` at which all parts begin their load, such as 2030-01-31T12:00:00Z", func(text string) (err error) {
 		if o.startAt, err = time.Parse(time.RFC3339, text); err != nil {
 			return errors.New("write a time in RFC 3339, such as " + time.Now().UTC().Add(5*time.Minute).Format(time.RFC3339))

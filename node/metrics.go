@@ -35,7 +35,7 @@ func (n *Node) registerMetrics() {
 			Name: "rookery_cpu_wait_seconds_total", Help: "Time that the node's threads waited for a CPU core, because of other threads or a CPU quota. Linux only.",
 		}, func() float64 { return processor.Waited().Seconds() }),
 		clockGauge("leapt_seconds", "Size of a detected jump of the wall clock; 0 while the clock is trusted.", func() float64 { return n.clock.Jump().Seconds() }),
-		clockGauge("expiry_stopped", "1 while data expiry is paused because the wall clock is not trusted, or while expiry is catching up after a gap in time. /readyz shows the reason.", func() float64 {
+		clockGauge("expiry_stopped", "1 while data expiry is paused because the wall clock is not trusted, or while expiry is catching up after a period in which the node was not running. /readyz shows the reason.", func() float64 {
 			if n.time.WhyPaused() != "" {
 				return 1
 			}

@@ -47,7 +47,7 @@ func NewMetrics(with prometheus.Registerer) *Metrics {
 		Live:           gauge("live_actors", "Active actors."),
 		Hibernated:     gauge("hibernated_rows", "Hibernated actors that have an attached session or a pending deadline."),
 		RowBytes:       gauge("row_bytes", "Memory used by the in-memory records of active and hibernated actors."),
-		OutboxDepth:    gauge("outbox_steps", "Messages sent to other shards that have not been acknowledged yet."),
+		OutboxDepth:    gauge("outbox_steps", "Messages that have been sent to other shards and are not yet acknowledged."),
 		quarantined:    gauge("quarantined_actors", "Actors that are quarantined after a failure, in the shards that this node leads."),
 		Activations:    counter("activations_total", "Actors loaded from the store."),
 		Hibernations:   counter("hibernations_total", "Actors hibernated."),

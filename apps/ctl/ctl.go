@@ -53,13 +53,13 @@ Commands:
   drain [--json]             move this node's clients and Raft leadership to other nodes, and show the progress
        [--when-safe]         before draining, wait until every Raft group has a quorum without this node; --wait sets the timeout
   undrain                    cancel a drain, so that the node serves clients again
-  clock accept               after a clock jump, confirm that this node's time is correct; data that has expired by that time is deleted
+  clock accept               after a clock jump, confirm that this node's clock is correct; data that has expired according to this clock is deleted
        [--yes]               skip the confirmation (required in scripts)
   upgrade status [--json]    show the cluster's feature level and the levels that each node supports
   upgrade finalize [--json]  raise the feature level; nodes cannot be rolled back afterwards
   backup --to DIR|s3://...   back up the cluster, including media files; run it without flags to list the S3 flags
        [--key-file F]        encrypt the backup with the key in this file
-  setting list [--json]      show this node's settings and their sources, with changed settings first
+  setting list [--json]      show this node's settings and their sources, with non-default settings first
   setting set NAME VALUE     change a setting on every node, without a restart
        [--yes]               lower a retention limit without confirmation, even though that deletes data (required in scripts)
   setting unset NAME         remove the cluster-wide value; each node then uses its own value, or one inherited from other nodes

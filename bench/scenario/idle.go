@@ -56,7 +56,7 @@ const (
 // Flags of the scenario.
 func (i *Idle) Flags(fs *flag.FlagSet) {
 	fs.IntVar(&i.Sessions, "sessions", 0, fmt.Sprintf("sessions, one per user (default %d; with --stand-in %d)", idleSessions, idleSimulated))
-	fs.DurationVar(&i.Rest, "rest", 12*time.Second, "how long to wait after forcing garbage collection, before memory is measured. Before the collection, the run waits twice this long, which should be enough for a checkpoint")
+	fs.DurationVar(&i.Rest, "rest", 12*time.Second, "how long to wait after forcing garbage collection, before memory is measured. The run also waits twice this long before garbage collection, which should give the node time to write a checkpoint")
 	fs.BoolVar(&i.Simulated, "stand-in", false, "with --self: use simulated sockets, so that the open file limit does not restrict the number of sessions")
 	fs.IntVar(&i.Sample, "sample", idleSample, "with --stand-in: number of sessions that receive a message at the end")
 }

@@ -97,7 +97,7 @@ func (p *Phones) flags(fs *flag.FlagSet) {
 	p.Mix = defaultMix()
 	fs.Var(&p.Mix, "mix", "relative `shares` of deliveries for each chat type in the mixed phase, such as direct=70,group8=20,group200=10")
 	fs.DurationVar(&p.TargetP99, "target-p99", report.DefaultTargetMs*time.Millisecond,
-		"p99 latency target for the throughput search (--search). If you set this flag in a run without a search, the run fails when the lowest --rate misses the target")
+		"p99 latency target for the throughput search (--search). If you set this flag in a run without a search, the run must meet the target at the lowest --rate, or it fails")
 	p.given = func(name string) (given bool) {
 		fs.Visit(func(f *flag.Flag) { given = given || f.Name == name })
 		return given

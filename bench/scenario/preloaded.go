@@ -26,7 +26,7 @@ func (l *preloaded) flags(fs *flag.FlagSet, messages int) {
 	fs.IntVar(&l.Messages, "messages", messages, "messages to queue before the measurement")
 	fs.IntVar(&l.Away, "away", 2000, "offline recipients of the queued messages, each with one sender")
 	fs.IntVar(&l.Users, "users", 2000, "users who send in pairs during the measurement")
-	fs.Float64Var(&l.Rate, "rate", 3000, "total messages per second that the users in --users send, at a fixed rate (open loop)")
+	fs.Float64Var(&l.Rate, "rate", 3000, "combined send rate of all --users, in messages per second; the rate is fixed (open loop)")
 }
 
 func (l *preloaded) check(f *faults) {

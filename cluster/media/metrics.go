@@ -16,7 +16,7 @@ const (
 
 func newRepairCounter(r prometheus.Registerer) *prometheus.CounterVec {
 	counter := promauto.With(r).NewCounterVec(prometheus.CounterOpts{
-		Name: "rookery_media_repairs_total", Help: "Media files that this node fetched because its copy was missing or damaged, or that it deleted because they were unused.",
+		Name: "rookery_media_repairs_total", Help: "Media files that this node fetched (its own copy was missing or damaged) or deleted (the file was unused).",
 	}, []string{"cause"})
 	for _, cause := range []string{repairMissing, repairDamaged, repairUnused} {
 		counter.WithLabelValues(cause)

@@ -44,7 +44,7 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 		UnreliableLost: counter("loose_lost_total", "Best-effort messages to other nodes that were dropped before they were sent."),
 		Full:           counter("frames_refused_total", "Reliable messages rejected because the send queue was full."),
 		Breaks:         counter("breaks_total", "Streams to other nodes that broke or could not be opened."),
-		Refused:        counter("callers_refused_total", "Streams from other nodes that were refused, or that are not allowed to carry data because the other node's version is too old."),
+		Refused:        counter("callers_refused_total", "Incoming streams that this node refused. Also counts streams that are not allowed to carry data because the other node's version is too old."),
 	}
 }
 

@@ -38,8 +38,8 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 	}
 	m := &Metrics{
 		Requests:   counter("words_total", "Inputs, such as requests and acks, forwarded to actors on other nodes."),
-		Deliveries: counter("deliveries_total", "Outputs of actors forwarded to client connections on other nodes."),
-		Refused:    counter("refused_total", "Inputs for actors on other nodes that were refused by the other node or by the link to it."),
+		Deliveries: counter("deliveries_total", "Actor outputs that were forwarded to client connections on other nodes."),
+		Refused:    counter("refused_total", "Inputs that could not be forwarded to an actor on another node, because that node or the link to it refused them."),
 		dropped: f.NewCounterVec(prometheus.CounterOpts{
 			Namespace: "rookery", Subsystem: "route", Name: "dropped_total", Help: "Messages between nodes that were dropped, by reason.",
 		}, []string{"reason"}),

@@ -53,7 +53,7 @@ func NewCollector(s Source) *Collector {
 		leaderless:      desc("shards_leaderless", "Shards for which this node knows no leader. The node refuses requests for the users of these shards."),
 		underReplicated: desc("groups_under_replicated", "Raft groups led by this node that have too few healthy replicas."),
 		sick:            desc("member_sick", "1 for each member that this node considers sick (up, but slow or on faulty links). The labels are the node number and the cause: loss, delay, flapping, broken, disk or cpu.", "member", "cause"),
-		faultyLink:      desc("link_faulty", "1 for each faulty link of this node, unless a sick member explains the problem. The labels are the peer's node number and the cause: loss, delay, flapping or broken.", "member", "cause"),
+		faultyLink:      desc("link_faulty", "1 for each faulty link between this node and a peer, unless either node is sick (see rookery_cluster_member_sick). The labels are the peer's node number and the cause: loss, delay, flapping or broken.", "member", "cause"),
 	}
 }
 

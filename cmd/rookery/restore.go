@@ -30,8 +30,8 @@ Usage:
   --taken-down PATH        do not restore the media files that PATH lists as taken down (deleted by a moderator).
                            PATH is a stopped node's data directory, a file with one media id per line, or the
                            saved output of "rookery ctl media taken-down"
-  --apply-list CLUSTER     also omit the files that CLUSTER has taken down. CLUSTER is another restored cluster
-                           whose list of these files (takedown list) is stored next to the backup
+  --apply-list CLUSTER     also omit the files that CLUSTER has taken down. CLUSTER is another cluster that was
+                           restored earlier. Its takedown list, which records those files, is stored next to the backup
   --ignore-list CLUSTER    ignore the takedown list of CLUSTER, for example because it was a test cluster
   --skip-damaged-lists     continue even if a takedown list next to the backup cannot be read
   --check                  verify the whole backup without restoring it, and list the actors (such as users and

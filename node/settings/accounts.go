@@ -87,7 +87,7 @@ func accountRows() []Setting {
 		kind: scalar(func(c *Config) *time.Duration { return &c.InviteLife }, within(duration(), time.Minute, control.InviteLifeMax)), byDefault: control.InviteLife, zero: isRefused,
 		usedBy: allNodes, safer: service.Smaller,
 	}, {
-		Name: "password-workers", Scope: Machine, Doc: "Maximum number of passwords that are hashed concurrently. Each worker uses 7 MiB and one core. A worker pauses after it has checked a wrong password. During a flood of failed logins, these pauses take up 75% of its time",
+		Name: "password-workers", Scope: Machine, Doc: "Maximum number of passwords that are hashed concurrently. Each worker uses 7 MiB and one core. A worker pauses after it has checked a wrong password. During a flood of failed logins, each worker is paused for 75% of the time",
 		kind: scalar(func(c *Config) *int { return &c.PasswordWorkers }, within(number[int](), 1, 1024)), byDefault: auth.PasswordWorkers, zero: isRefused,
 	}, {
 		Name: "rate-login", Scope: Service, Doc: "Rate limit for registrations and logins, applied per IP address and per user",

@@ -17,7 +17,7 @@ import (
 
 func bootstrapRows() []Setting {
 	return []Setting{{
-		Name: "bootstrap-expect", Scope: Machine, Doc: "Number of empty data nodes that must find each other before they create a new cluster. The nodes create a cluster only if they find none at the `join` addresses. Set the number to more than half of all data nodes (see docs/operators/bootstrap.md). 0 disables automatic bootstrapping",
+		Name: "bootstrap-expect", Scope: Machine, Doc: "Number of empty data nodes that must find each other before they create a new cluster. The nodes create a cluster only if they find no existing cluster at the `join` addresses. Set the number to more than half of all data nodes (see docs/operators/bootstrap.md). 0 disables automatic bootstrapping",
 		kind: scalar(func(c *Config) *int { return &c.Bootstrap.Expect }, within(number[int](), 0, limits.Seeds)), isStrict: true,
 	}, {
 		Name: "node-name", Scope: Machine, Doc: "Stable name of this machine or pod. If a node starts with an empty data directory and a dead node has the same name, the new node replaces the dead node. If bootstrap-expect is set, the default is derived from the host name and the gossip address",

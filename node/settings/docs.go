@@ -19,7 +19,7 @@ listed first in this table takes precedence.
 | environment | 'ROOKERY_DRAIN_TIMEOUT=30s' |
 | file named by '--config' or 'ROOKERY_CONFIG' | 'drain-timeout: 30s' |
 
-An empty value also overrides lower sources. For example, 'ROOKERY_TLS_CERT=' overrides a certificate that is set in the file.
+An empty value also overrides the sources that are lower in the table. For example, 'ROOKERY_TLS_CERT=' overrides a certificate that is set in the file.
 
     rookery config              # print the effective configuration and the source of each value
     rookery config --defaults   # print a template, with every default commented out

@@ -15,7 +15,7 @@ func connectionRows() []Setting {
 		Name: "max-connections", Scope: Machine, Doc: "Maximum number of open connections. The file descriptor limit caps this value. 0 means as many as the file descriptor limit allows",
 		kind: scalar(func(c *Config) *int { return &c.Connections }, least(number[int](), 0)),
 	}, {
-		Name: "unauthenticated-per-address", Scope: Machine, Doc: "Maximum number of connections per IP address that have not yet sent a hello frame. At the limit, a new connection replaces the oldest one",
+		Name: "unauthenticated-per-address", Scope: Machine, Doc: "Maximum number of unauthenticated connections per IP address. These are connections that have not yet sent a hello frame. At the limit, a new connection replaces the oldest one",
 		kind: scalar(func(c *Config) *int { return &c.Conns.Unauthenticated }, least(number[int](), 1)),
 	}, {
 		Name: "handshakes-per-address", Scope: Machine, Doc: "Maximum number of concurrent WebSocket handshakes per IP address",
@@ -108,13 +108,13 @@ func rateRows() []Setting {
 		Name: "streams-per-address", Scope: Machine, Doc: "Maximum number of concurrent server-sent event streams per IP address",
 		kind: scalar(func(c *Config) *int { return &c.StreamsPerAddress }, least(number[int](), 1)), byDefault: limits.StreamsPerAddress, zero: isRefused,
 	}, {
-		Name: "in-flight", Scope: Machine, Doc: "Maximum number of sends per connection that are awaiting a response. At the limit, the server stops reading from the connection",
+		Name: "in-flight", Scope: Machine, Doc: "Maximum number of unanswered sends that one connection may have. At the limit, the server stops reading from the connection",
 		kind: scalar(func(c *Config) *int { return &perDevice(c).InFlight }, within(number[int](), 1, 65536)),
 	}, {
 		Name: "in-flight-per-conversation", Scope: Machine, Doc: "Maximum number of unanswered sends that one connection may have in a single conversation",
 		kind: scalar(func(c *Config) *int { return &perDevice(c).InFlightPerConversation }, within(number[int](), 1, 65536)),
 	}, {
-		Name: "mailbox-entries", Scope: Service, Doc: "Maximum number of entries in a user's mailbox (the queue of messages for the user's devices). When the mailbox is full, the server drops entries that at least one of the user's devices has acknowledged. If the mailbox is still full, sends fail with mailbox_full. One sender may fill at most a quarter of a mailbox. Copies of the messages that the user has sent count towards a separate limit of the same size. Large mailboxes are slow to load",
+		Name: "mailbox-entries", Scope: Service, Doc: "Maximum number of entries in a user's mailbox (the queue of messages for the user's devices). When the mailbox is full, the server drops entries that at least one of the user's devices has acknowledged. If the mailbox is still full, sends fail with mailbox_full. One sender may fill at most a quarter of a mailbox. A separate limit of the same size applies to copies of the user's own sent messages. Large mailboxes are slow to load",
 		kind: scalar(func(c *Config) *int { return &c.MailboxEntries }, within(number[int](), 4, 1_000_000)), byDefault: limits.MailboxEntries,
 		usedBy: dataNodes, safer: service.Larger, deletes: true,
 	}, {

@@ -29,11 +29,11 @@ func storageRows() []Setting {
 		kind: scalar(func(c *Config) *time.Duration { return &c.TimeToLive }, least(duration(), time.Millisecond)), byDefault: limits.TimeToLive, zero: isRefused,
 		usedBy: dataNodes, safer: service.Larger, deletes: true, failsSafely: true,
 	}, {
-		Name: "history", Scope: Service, Doc: "How long delivered messages are kept. The cluster stores one value for all nodes. You can enable history or lengthen the period in each node's configuration. The change takes effect once every data node has the new value. To shorten the period, you must use `rookery ctl setting set`",
+		Name: "history", Scope: Service, Doc: "How long delivered messages are kept. The cluster stores one value for all nodes. To enable history or lengthen the period, you can change each node's configuration. The change takes effect once every data node has the new value. To shorten the period, you must use `rookery ctl setting set`",
 		kind: quoted(scalar(func(c *Config) *time.Duration { return &c.History }, historyLength())), isStrict: true,
 		usedBy: dataNodes, safer: service.Smaller, isComparedApart: true,
 	}, {
-		Name: "erase-within", Scope: Service, Doc: "Maximum time that acknowledged messages and deleted accounts remain on disk. While its data is changing, a node erases deleted data from its disk twice in this period",
+		Name: "erase-within", Scope: Service, Doc: "Maximum time that acknowledged messages and deleted accounts remain on disk. A node erases deleted data from its disk twice per period, as long as the node's data keeps changing",
 		kind: scalar(func(c *Config) *time.Duration { return &c.EraseWithin }, least(duration(), time.Second)), byDefault: erasure.DefaultWithin, isStrict: true,
 		usedBy: dataNodes, safer: service.Smaller, failsSafely: true,
 	}, {

@@ -80,7 +80,7 @@ func addressRows() []Setting {
 		Name: "metrics-listen", Scope: Machine, Doc: "Address that serves only /metrics, /healthz, /readyz and /servingz, for scrapers and probes on other machines. This address has no TLS and no authentication",
 		kind: address(func(c *Config) *string { return &c.MetricsListen }, "an address such as 0.0.0.0:9091", isEmpty),
 	}, {
-		Name: "public-url", Scope: Machine, Doc: "WebSocket URL at which clients can reach this node. If the URL has no path, /v1/ws is appended. If the setting is empty, this node tells each client to use the host that the client connected to. Other nodes then send clients to this node's `listen` address",
+		Name: "public-url", Scope: Machine, Doc: "WebSocket URL at which clients can reach this node. If the URL has no path, /v1/ws is appended. If the setting is empty, this node tells each client to use the host that the client connected to. In that case, other nodes use this node's `listen` address when they redirect clients to it",
 		kind: respelled(endpoint(func(c *Config) *string { return &c.PublicURL }, "a URL such as wss://chat.example.org/v1/ws", "ws", "wss"), publicURL),
 	}, {
 		Name: "cors-origin", Scope: Service, Doc: "Web origins that may call the REST API. Use * to allow all origins",

@@ -42,14 +42,14 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 		return prometheus.NewHistogram(prometheus.HistogramOpts{Namespace: ns, Subsystem: sub, Name: name, Help: help,
 			Buckets: prometheus.ExponentialBuckets(0.001, 2, 16)})
 	}
-	reads := prometheus.NewCounterVec(counter("reads_total", "Store reads by actors that missed the row cache. The label kind is get or scan. The label by shows which thread waited for the disk: worker, or loop (always 0)."), []string{"by", "kind"})
+	reads := prometheus.NewCounterVec(counter("reads_total", "Number of reads that missed the row cache and went to the store. Only reads by actors are counted. The 'kind' label is get or scan. The 'by' label shows which thread waited for the disk: worker, or loop (always 0)."), []string{"by", "kind"})
 	m := &Metrics{
 		loopGets:       reads.WithLabelValues("loop", "get"),
 		loopScans:      reads.WithLabelValues("loop", "scan"),
 		workerGets:     reads.WithLabelValues("worker", "get"),
 		workerScans:    reads.WithLabelValues("worker", "scan"),
-		CacheBytes:     gauge("cache_bytes", "Size of the row cache, which keeps rows in memory for loading hibernated actors. It is limited by row-cache."),
-		OverlayBytes:   gauge("overlay_bytes", "Size of the changes held in memory until a checkpoint writes them, measured at the last checkpoint step."),
+		CacheBytes:     gauge("cache_bytes", "Size of the row cache, which keeps rows in memory for loading hibernated actors. The row-cache setting limits this size."),
+		OverlayBytes:   gauge("overlay_bytes", "Size of the in-memory changes that a checkpoint has yet to write. The value is measured at the last checkpoint step."),
 		Rows:           prometheus.NewCounter(counter("rows_written_total", "Rows written by checkpoints.")),
 		Tombstones:     prometheus.NewCounter(counter("tombstones_written_total", "Tombstones (deletions) written by checkpoints.")),
 		Elided:         prometheus.NewCounter(counter("rows_elided_total", "Rows that were never written to the store, because they were deleted before a checkpoint.")),

@@ -27,8 +27,8 @@ const (
 	NotFound Code = "not_found"
 	// AlreadyExists: The name is taken. Choose another name.
 	AlreadyExists Code = "already_exists"
-	// FailedPrecondition: The request conflicts with the current state. The server also returns this code for a call or option
-	// that is new in its version, until the operator has finalized the upgrade (docs/upgrading.md).
+	// FailedPrecondition: The request conflicts with the current state. After an upgrade, the server also returns this code for calls and options
+	// that the new version adds, until the operator finalizes the upgrade (docs/upgrading.md).
 	FailedPrecondition Code = "failed_precondition"
 	// PayloadTooLarge: The message, body or file is too large. Do not retry.
 	PayloadTooLarge Code = "payload_too_large"

@@ -29,7 +29,7 @@ const (
 	ReasonOutsideIssuer = "outside_issuer"
 	// permission_denied: The token is valid, but the password or proof in the request body is wrong. Do not retry.
 	ReasonWrongPassword = "wrong_password"
-	// permission_denied: The before-send hook refused the message (docs/developers/before-send.md). Show the user `message`, which contains the backend's reason. Later sends are not blocked.
+	// permission_denied: The before-send hook refused the message (docs/developers/before-send.md). Display the error's `message` field, which contains the hook's reason. The refusal does not block subsequent sends.
 	ReasonSendRefused = "refused"
 	// permission_denied: The user's `privacy.groups` setting does not allow you to add them to a group. Send the user an invite link.
 	ReasonPrivacy = "privacy"
@@ -38,7 +38,7 @@ const (
 	ReasonOutOfOrder = "out_of_order"
 	// failed_precondition: The per-device payloads do not match the devices that the message is for (retryable if `keepOrder` is set). Correct `payloads`.
 	ReasonDevicesMismatch = "devices_mismatch"
-	// failed_precondition: The device uses encryption from version 0.2 of the SDK, which could send plaintext by mistake. Update the app.
+	// failed_precondition: The device encrypts with version 0.2 of the SDK, and that version could send plaintext by mistake. Update the app.
 	ReasonAppOutdated = "app_outdated"
 	// failed_precondition: The epoch in the send is not the group's current epoch (retryable on a WebSocket). Get the current epoch (docs/reference/groups.md), then resend the outbox with that epoch.
 	ReasonMembersChanged = "members_changed"
@@ -68,7 +68,7 @@ const (
 
 	// mailbox_full: Your messages have reached the per-sender limit in the recipient's mailbox. Retry later, keeping the messages in order.
 	ReasonSenderShare = "sender_share"
-	// mailbox_full: Too many copies of your messages are queued for another of your devices. Acknowledge the messages that you have received, or connect or unlink that device.
+	// mailbox_full: Too many copies of your messages are queued for another of your devices. Acknowledge the messages that you have received. Alternatively, connect or unlink the other device.
 	ReasonOwnCopies = "own_copies"
 
 	// rate_limited: The user has made too many reports today, or too many reports are open. Retry after midnight UTC.

@@ -33,7 +33,7 @@ func newPopularity(r prometheus.Registerer, now func() time.Time) *popularity {
 	p := &popularity{now: now, counts: map[string]uint64{}, halvedAt: now()}
 	for _, top := range []int{1, 10, 100} {
 		promauto.With(r).NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "rookery_media_download_share", Help: "Fraction of recent downloads that were for the most popular media ids. The label top is the number of ids counted: 1, 10 or 100.",
+			Name: "rookery_media_download_share", Help: "Fraction of recent downloads that were for the most popular media ids. The 'top' label is the number of ids counted: 1, 10 or 100.",
 			ConstLabels: prometheus.Labels{"top": strconv.Itoa(top)},
 		}, func() float64 { return p.share(top) })
 	}

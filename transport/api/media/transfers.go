@@ -91,7 +91,7 @@ type Metrics struct {
 // NewMetrics makes the metrics and registers them, unless r is nil.
 func NewMetrics(r prometheus.Registerer) *Metrics {
 	active := promauto.With(r).NewGaugeVec(prometheus.GaugeOpts{Name: "rookery_media_transfers", Help: "Transfers in progress, by direction: upload or download."}, []string{"direction"})
-	bytes := promauto.With(r).NewCounterVec(prometheus.CounterOpts{Name: "rookery_media_transferred_bytes_total", Help: "Bytes transferred in stored uploads and in downloads, by direction."}, []string{"direction"})
+	bytes := promauto.With(r).NewCounterVec(prometheus.CounterOpts{Name: "rookery_media_transferred_bytes_total", Help: "Bytes uploaded and downloaded, by direction. An upload is counted only once its file is stored."}, []string{"direction"})
 	return &Metrics{
 		uploads: active.WithLabelValues("upload"), downloads: active.WithLabelValues("download"),
 		uploaded: bytes.WithLabelValues("upload"), downloaded: bytes.WithLabelValues("download"),

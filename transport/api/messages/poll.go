@@ -111,6 +111,6 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		parked: promauto.With(reg).NewGauge(prometheus.GaugeOpts{
 			Name: "rookery_api_polls_parked", Help: "Long polls that are waiting."}),
 		polls: promauto.With(reg).NewCounterVec(prometheus.CounterOpts{
-			Name: "rookery_api_polls_total", Help: "Completed long polls, by outcome: entries, time, gone, drain, full or an error code."}, []string{"end"}),
+			Name: "rookery_api_polls_total", Help: "Completed long polls, by outcome: entries (the poll returned entries), time (it timed out), gone (the client disconnected), drain (the node was shutting down), full (too many polls) or an error code."}, []string{"end"}),
 	}
 }
