@@ -191,8 +191,8 @@ func (c *connection) wake() {
 	}
 }
 
-func (c *connection) sendPing() {
-	c.sendFrame(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_Ping{Ping: &clientpb.Ping{}}}, refPing)
+func (c *connection) sendPing() (ref uint32) {
+	return c.sendFrame(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_Ping{Ping: &clientpb.Ping{}}}, refPing)
 }
 
 // silenceDeadline is when to ping a silent server, or give up on it.

@@ -68,7 +68,9 @@ func (m *Machine) frame(f *clientpb.ServerFrame) {
 		m.refused(f.GetRef(), b.Error)
 	case *clientpb.ServerFrame_GoAway:
 		m.conn.goAway(b.GoAway)
-	default: // pong, and frames from a newer server
+	case *clientpb.ServerFrame_Pong:
+		m.reads.pong(f.GetRef())
+	default: // frames from a newer server
 	}
 }
 

@@ -10,13 +10,23 @@ import (
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 )
 
-// read is a conversation's read mark. The server does not confirm it, so it is
-// resent on the next connection unless its own stayed open for readKept.
+// read is a conversation's read mark. The server does not confirm a mark, so the client resends it on each new
+// connection. The client pings the server readKept after it has sent the mark, and deletes the mark when that ping is
+// answered. A timer alone would delete a mark that was written to a dead connection.
 type read struct {
-	order  uint64
-	sentAt time.Time // on this connection
-	ref    uint32
-	again  time.Time // when to retry after a temporary refusal
+	order   uint64
+	sentAt  time.Time // on this connection
+	ref     uint32
+	pingRef uint32    // 0 until the ping is sent
+	again   time.Time // when to retry after a temporary refusal
+}
+
+// pingAt returns the zero time unless the mark is waiting for its ping to be sent.
+func (r *read) pingAt() time.Time {
+	if r.sentAt.IsZero() || r.pingRef != 0 {
+		return time.Time{}
+	}
+	return r.sentAt.Add(readKept)
 }
 
 // reads are the marks that the server may not have received.
@@ -76,13 +86,15 @@ func (rs *reads) delete(key string) {
 	rs.env.write(false, Record{Key: keyRead + key})
 }
 
-// keep sends the pending marks and deletes those sent long enough ago. It waits
+// keep sends the pending marks, and one ping for all marks that are old enough. It waits
 // for drained, because until then the server may not have delivered the marked
 // messages to this connection.
 func (rs *reads) keep() {
 	if rs.conn.state != online || !rs.conn.session.drained {
 		return
 	}
+
+	var pingRef uint32
 	for _, key := range slices.Sorted(maps.Keys(rs.by)) {
 		r := rs.by[key]
 		switch {
@@ -94,7 +106,19 @@ func (rs *reads) keep() {
 				conv.Peer = &clientpb.Conversation_Group{Group: id}
 			}
 			r.ref = rs.conn.sendFrame(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_Read{Read: &clientpb.Read{Conversation: conv, Order: r.order}}}, refRead)
-		case !r.sentAt.IsZero() && due(rs.env.now, r.sentAt.Add(readKept)):
+		case due(rs.env.now, r.pingAt()):
+			if pingRef == 0 {
+				pingRef = rs.conn.sendPing()
+			}
+			r.pingRef = pingRef
+		}
+	}
+}
+
+// pong deletes the marks that the answered ping confirms.
+func (rs *reads) pong(ref uint32) {
+	for _, key := range slices.Sorted(maps.Keys(rs.by)) {
+		if pingRef := rs.by[key].pingRef; pingRef != 0 && pingRef == ref {
 			rs.delete(key)
 		}
 	}
@@ -106,7 +130,7 @@ func (rs *reads) refused(ref uint32, e *clientpb.Error) {
 			continue
 		}
 		if e.GetRetryable() {
-			r.sentAt = time.Time{}
+			*r = read{order: r.order}
 			r.again = rs.env.now.Add(max(time.Duration(e.GetRetryAfterMs())*time.Millisecond, rs.env.cfg.Backoff))
 			return
 		}
@@ -115,13 +139,13 @@ func (rs *reads) refused(ref uint32, e *clientpb.Error) {
 	rs.inbox.ephemeralEvent(&Refused{What: "read", Refusal: e})
 }
 
-// next is when a mark must be resent, or may be deleted.
+// next is when a mark must be resent, or its ping is due.
 func (rs *reads) next() time.Time {
 	var next time.Time
 	for _, r := range rs.by {
 		at := r.again
-		if at.IsZero() && !r.sentAt.IsZero() {
-			at = r.sentAt.Add(readKept)
+		if at.IsZero() {
+			at = r.pingAt()
 		}
 		if !at.IsZero() && (next.IsZero() || at.Before(next)) {
 			next = at
@@ -130,15 +154,10 @@ func (rs *reads) next() time.Time {
 	return next
 }
 
-// markUnsent queues recent marks again, because the ended connection may have lost
-// them.
+// markUnsent queues all marks again, because the ended connection may have lost them.
 func (rs *reads) markUnsent() {
-	for key, r := range rs.by {
-		if !r.sentAt.IsZero() && due(rs.env.now, r.sentAt.Add(readKept)) {
-			rs.delete(key)
-			continue
-		}
-		r.sentAt, r.again, r.ref = time.Time{}, time.Time{}, 0
+	for _, r := range rs.by {
+		*r = read{order: r.order}
 	}
 }
 

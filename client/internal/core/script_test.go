@@ -301,8 +301,12 @@ func (p *player) frames(word string, args []string, arg func(int) string) []*cli
 		return one(&clientpb.ServerFrame{Body: &clientpb.ServerFrame_Drained{Drained: &clientpb.Drained{}}})
 	case "presence":
 		return one(&clientpb.ServerFrame{Body: &clientpb.ServerFrame_Presence{Presence: &clientpb.Presence{User: arg(0)}}})
-	case "pong":
-		return one(&clientpb.ServerFrame{Body: &clientpb.ServerFrame_Pong{Pong: &clientpb.Pong{}}})
+	case "pong": // [earlier]: the answer to the last frame, or to the frame before it
+		frame := p.m.conn.session.ref
+		if arg(0) == "earlier" {
+			frame--
+		}
+		return one(&clientpb.ServerFrame{Ref: frame*refKinds + refPing, Body: &clientpb.ServerFrame_Pong{Pong: &clientpb.Pong{}}})
 	case "refused": // id code; permanently
 		return one(&clientpb.ServerFrame{Body: &clientpb.ServerFrame_Error{Error: &clientpb.Error{Id: arg(0), Code: arg(1), Retryable: &no}}})
 	case "delayed": // id code ms reason

@@ -5,16 +5,21 @@ import { keys } from "./store.js";
 import { Timer } from "./timer.js";
 import type { Conversation } from "./types.js";
 
-/** The server does not confirm a read mark. One counts as received if its connection stays open this long. */
+/** A server that loses a read mark closes the connection within this time. */
 const keptMs = 30_000;
 
 interface Mark {
   order: number;
   sent: boolean;
   timer: Timer;
+  /** The ref of the ping whose pong confirms the mark. */
+  pingRef?: number | undefined;
 }
 
-/** Sends the read marks that the server may not have received. */
+/**
+ * Sends the read marks that the server may not have received. The server does not confirm a mark, so the client pings it `keptMs` later, and forgets
+ * the mark when that ping is answered. A timer alone would forget a mark that was written to a dead connection.
+ */
 export class Reads {
   readonly #context: Context;
   readonly #marks = new Map<Conversation, Mark>();
@@ -58,10 +63,15 @@ export class Reads {
     for (const [conversation, mark] of this.#marks) if (!mark.sent) this.#send(conversation, mark);
   }
 
+  pong(ref: number): void {
+    for (const [conversation, mark] of this.#marks) if (mark.pingRef === ref) this.#forget(conversation, mark);
+  }
+
   disconnected(): void {
     this.#drained = false;
     for (const mark of this.#marks.values()) {
       mark.sent = false;
+      mark.pingRef = undefined;
       mark.timer.clear();
     }
   }
@@ -71,9 +81,11 @@ export class Reads {
     if (!session || !this.#drained) return;
     const { order } = mark;
     mark.sent = true;
-    mark.timer.set(keptMs, () => this.#forget(conversation, mark));
+    mark.pingRef = undefined;
+    mark.timer.set(keptMs, () => (mark.pingRef = session.send({ case: "ping", value: {} })));
     session.send({ case: "read", value: { conversation: wireConversation(conversation), order: BigInt(order) } }, (error) => {
       if (mark.order !== order) return;
+      mark.pingRef = undefined;
       if (error.retryable) return mark.timer.set(Math.max(error.retryAfterMs, 500), () => this.#send(conversation, mark));
       this.#forget(conversation, mark);
       this.#context.publish({ type: "error", error });

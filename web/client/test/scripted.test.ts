@@ -138,17 +138,35 @@ test("a read mark waits for drained, and is sent again if its connection breaks"
   const { open, pass } = setUp(t);
   const client = await open();
   client.read("bob", 3);
-  // If the server fails to store a read mark, it closes the connection within 15 s. So the client resends the mark
-  // until a connection has stayed open for longer.
-  for (const [expected, openForMs] of [[1, 0], [1, 15_000], [1, 30_000], [0, 0]] as const) {
-    await socket().welcome();
+  const connect = async (): Promise<number> => {
+    await socket().welcome({ heartbeat: "600s" });
     assert.deepEqual(socket().take("read"), []);
     await socket().say({ drained: {} });
-    assert.equal(socket().take("read").length, expected);
-    await pass(openForMs);
+    return socket().take("read").length;
+  };
+  const disconnect = async (): Promise<void> => {
     socket().close(1006);
     await pass(500);
-  }
+  };
+  const pingRefs = () => socket().frames.flatMap((frame) => ("ping" in frame ? [Number(frame.ref)] : []));
+
+  // If the server fails to store a read mark, it closes the connection within 15 s.
+  assert.equal(await connect(), 1);
+  await pass(15_000);
+  assert.deepEqual(pingRefs(), []);
+  await disconnect();
+
+  // The connection dies without closing, and only the answer to an earlier ping still arrives.
+  assert.equal(await connect(), 1);
+  await pass(60_000);
+  await socket().say({ ref: pingRefs()[0] - 1, pong: {} });
+  await disconnect();
+
+  assert.equal(await connect(), 1);
+  await pass(30_000);
+  await socket().say({ ref: pingRefs()[0], pong: {} });
+  await disconnect();
+  assert.equal(await connect(), 0);
 });
 
 test("the client leaves a silent server, moves on after 1013, and stops when it is displaced", async (t) => {
