@@ -86,7 +86,7 @@ func recordedFlags(command []string) map[string]string {
 func loadOfCommand(r *report.Result) map[string]string {
 	s, exists := scenario.Find(r.Scenario)
 	if !exists {
-		s = &scenario.Storm{} // any scenario will do for the shared flags
+		s = &scenario.Storm{} // only the shared flags are needed, and every scenario has them
 	}
 	var o options
 	fs, given := o.flags(s), recordedFlags(r.Command)
@@ -95,7 +95,7 @@ func loadOfCommand(r *report.Result) map[string]string {
 		isLoad := slices.Contains(o.scenarioFlags, name) || slices.Contains(sharedLoadFlags, name)
 		switch {
 		case exists && isLoad:
-			_ = fs.Set(name, value) // the original run accepted this value
+			_ = fs.Set(name, value) // the original run accepted this value, so the error is ignored
 		case !exists && (isLoad || fs.Lookup(name) == nil):
 			load["--"+name] = value
 		}

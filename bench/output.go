@@ -17,7 +17,8 @@ func (o *options) show(out io.Writer, r *report.Result) error {
 	return report.Screen(out, r)
 }
 
-// saveFailure writes a result without measurements, so that an earlier run's files are not mistaken for this run's.
+// saveFailure writes a result that has the error and no measurements. The result overwrites any output files of an
+// earlier run, which could be mistaken for this run's.
 func (o *options) saveFailure(p Program, name string, why error) error {
 	r := report.New(name)
 	r.Incomplete, r.Valid, r.Command, r.Version = why.Error(), false, p.Command, p.Version

@@ -41,7 +41,7 @@ func (o *options) partFlags(fs *flag.FlagSet) {
 
 func (o *options) setPart(text string) error {
 	indexText, ofText, _ := strings.Cut(text, "/")
-	index, _ := strconv.Atoi(indexText) // 0 is refused below
+	index, _ := strconv.Atoi(indexText) // a parse error yields 0, which is refused below
 	of, _ := strconv.Atoi(ofText)
 	if indexText == "auto" {
 		pod, err := strconv.Atoi(os.Getenv(jobIndexVariable))
@@ -75,7 +75,7 @@ func (o *options) setSources(list string) error {
 		if err != nil {
 			return fmt.Errorf("%s is not an address of this machine: %w", ip, err)
 		}
-		_ = socket.Close() // the socket was only bound
+		_ = socket.Close() // the socket only tested that the address can be bound
 		o.sources = append(o.sources, ip)
 	}
 	return nil
@@ -98,7 +98,7 @@ func (o *options) divide(s scenario.Scenario) error {
 		return errors.New("part: cannot be combined with --runs")
 	}
 	o.part.StartAt = o.startAt.UTC()
-	o.probe = 0                          // the probe would measure the other parts
+	o.probe = 0                          // the disk probe would be skewed by the other parts' load
 	o.seed += uint64(o.part.Index) << 32 // otherwise all parts would send at the same moments
 	s.(scenario.Divisible).Divide(*o.part)
 	if err := s.Validate(); err != nil {

@@ -158,7 +158,8 @@ func (c *Client) uploadAttachment(ctx context.Context, a *Attachment) (*contentp
 	return m, err
 }
 
-// prepareFile chooses the kind if the caller set none. It removes the location, unless the file is sent as a document.
+// prepareFile sets the attachment's Kind if the caller set none. It also removes location metadata from the file,
+// unless the caller set KindDocument.
 func (c *Client) prepareFile(a *Attachment) error {
 	unchanged := a.Kind == KindDocument
 	isImage, err := a.detect()

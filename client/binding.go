@@ -10,8 +10,10 @@ import (
 // These fields are stored with a Send or an Error, and are not part of the protocol. The schema therefore omits them, and
 // protobuf keeps them as unknown fields.
 const (
-	safetyNumberField = 1000 // Draft.SafetyNumber or Error.SafetyNumber; release 0.9 reads it only as the first field
-	lifetimeField     = 1001 // Draft.Lifetime
+	// safetyNumberField stores Draft.SafetyNumber or Error.SafetyNumber. Release 0.9 finds this field only if it is the
+	// first unknown field.
+	safetyNumberField = 1000
+	lifetimeField     = 1001 // stores Draft.Lifetime
 )
 
 func addLocalField(m proto.Message, id protowire.Number, value []byte) {
@@ -57,6 +59,6 @@ func storedLifetime(fields []byte) Timer {
 		return Timer{}
 	}
 	var l clientpb.Lifetime
-	_ = proto.Unmarshal(value, &l) // setLifetime encoded the value
+	_ = proto.Unmarshal(value, &l) // cannot fail, because setLifetime encoded the value
 	return lifetimeOf(&l)
 }

@@ -13,13 +13,15 @@ import (
 )
 
 const (
-	botLogged         = 8                   // a message's first failures are all logged; after that, only the 16th, the 32nd and so on
+	// botLogged is how many of a message's first failures are all logged. After those, only the 16th, the 32nd and so
+	// on are logged.
+	botLogged         = 8
 	defaultTimeToLive = 30 * 24 * time.Hour // used if the server's welcome has no time-to-live
 	groupCheckTimeout = 5 * time.Second
 )
 
-// work passes a conversation's due task to the handler. If head is not nil, it is a failing task that is queued ahead
-// of due, and it is tried first.
+// work calls the handler for a task that is due. If head is not nil, work tries head first: head is a failing task that is
+// queued ahead of due in the same conversation.
 func (b *bot) work(head, due *task) {
 	conv, succeededAt := due.Message.Conversation, b.queue.lastSuccess()
 	if b.queue.lacksTimers(conv) {
@@ -43,7 +45,8 @@ func (b *bot) work(head, due *task) {
 		began := time.Now()
 		var replies []string
 		var isDone bool
-		if !isMailboxFull { // otherwise the replies would pile up in the outbox
+		// Skip the handler while the recipient's mailbox is full, because the replies would pile up in the outbox.
+		if !isMailboxFull {
 			replies, isDone = b.attempt(t)
 		}
 		if isDone {
@@ -116,7 +119,7 @@ func (b *bot) call(m *Incoming) (err error) {
 	select {
 	case err = <-result:
 	case <-ctx.Done():
-		if b.handling.Err() != nil { // the run is stopping, and gives the handler a moment to return
+		if b.handling.Err() != nil { // the bot is stopping, so wait for the handler to return
 			err = <-result
 		}
 	}

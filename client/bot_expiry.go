@@ -86,7 +86,7 @@ func (q *queue) setTimer(t *task, seconds uint32) {
 	}
 }
 
-// isLive checks a task's timer once more, and reports whether the task is still in the queue.
+// isLive drops a stored task if its message has expired, and reports whether the task is still in the queue.
 func (q *queue) isLive(t *task) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -101,7 +101,8 @@ func (q *queue) isLive(t *task) bool {
 	return !t.isDone
 }
 
-// end returns the time at which the message disappears or its sender's TTL expires, or 0.
+// end returns the time at which the message expires, by its disappearing timer or by the TTL that its sender set,
+// whichever is earlier. It returns 0 if the message has neither.
 func (t *task) end() Time {
 	m, end := t.Message, t.Message.Expires
 	for _, seconds := range []*uint32{t.Timer, &m.Lifetime.Seconds} {

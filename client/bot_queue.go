@@ -11,14 +11,16 @@ const (
 	shortestBackoff = time.Second
 	longestBackoff  = 15 * time.Minute
 
-	// A poison message is one for which the handler always fails. It looks like an outage until the handler succeeds
-	// for another message. Without such a success, a message counts as poison once it has been failing for this long.
+	// A poison message is a message for which the handler always fails. The bot cannot tell a poison message from an
+	// outage until the handler succeeds for another message. Without such a success, a message counts as poison once it
+	// has been failing for longestHold.
 	longestHold = time.Hour
-	// A full queue may drop a message that has been failing for this long, if other messages succeed after that time.
+	// A full queue may drop a message that still fails although the handler has succeeded for another message at least
+	// poisonRetention after the first failure.
 	poisonRetention = 24 * time.Hour
 )
 
-// task is a message that is not done yet. The exported fields are stored.
+// task is a message that the bot has not finished handling. The exported fields are saved when the task is stored.
 type task struct {
 	Message *Message `json:"message"`
 	// Replies are the ids of the replies already sent. They are stored because a retry can come after the server has
@@ -30,8 +32,8 @@ type task struct {
 	Timer *uint32 `json:"timer,omitempty"`
 
 	number    uint64 // position in the order of arrival; also the task's key in the store
-	ticket    uint64 // the core's ticket; 0 for a message loaded from the store
-	size      int    // 0 unless the task is stored
+	ticket    uint64 // identifies the message in core.Finish; 0 if loaded from the store and not redelivered
+	size      int    // size in the store; 0 if the task is not stored
 	arrivedAt time.Time
 	failedAt  time.Time // the latest failure since the bot started
 	dueAt     time.Time
@@ -40,8 +42,8 @@ type task struct {
 	isDone       bool // the task has left the queue
 	isDeleted    bool // the author deleted the message, so it must not be stored
 	isPassed     bool // a later message of the conversation has succeeded, so this task no longer blocks others
-	isPoison     bool // mayPass was true before the last failure
-	isExpendable bool // see poisonRetention
+	isPoison     bool // the message itself, not an outage, seemed to cause the last failure; see mayPass
+	isExpendable bool // a full queue may drop this task; see poisonRetention
 }
 
 func (t *task) hasFailed() bool { return !t.Since.IsZero() }
@@ -55,17 +57,19 @@ type queue struct {
 
 	mu          sync.Mutex
 	tasks       map[Conversation][]*task // oldest first
-	turns       []Conversation           // the keys of tasks, least recently served first
+	turns       []Conversation           // the conversations that have tasks, least recently served first
 	running     map[Conversation]*task
 	count       uint64
 	succeededAt time.Time // when the latest successful attempt started
 
-	unacked  []*task         // by ticket
-	lastDone uint64          // the highest ticket of a message that is done
-	restored map[string]bool // the identities of the messages loaded from the store; the server redelivers any that are unacked
+	unacked  []*task // by ticket
+	lastDone uint64  // the highest ticket of a message that is done
+	// restored contains identityOf each message that was loaded from the store. It detects duplicates, because the
+	// server redelivers the messages that were not acked.
+	restored map[string]bool
 	size     int
 	sizes    map[string]int // by sender
-	warnedAt time.Time      // when a full queue was last logged
+	warnedAt time.Time      // when the bot last logged that the queue is full
 }
 
 func identityOf(m *Message) string { return m.Conversation.String() + " " + m.From.User + " " + m.ID }
@@ -115,8 +119,8 @@ func (t *task) mayPass(succeededAt time.Time) bool {
 	return t.hasFailed() && (succeededAt.After(t.Since) || time.Since(t.Since) >= longestHold)
 }
 
-// next returns a task that is due, or nil, and reserves its conversation. The conversations take turns. head is the failing task,
-// if any, that is queued ahead of the due task.
+// next returns a task that is due, or nil, and marks the task's conversation as running. Conversations are served
+// round-robin. head is the failing task, if any, that is queued ahead of the due task.
 func (q *queue) next(mayRetry bool) (head, due *task) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -186,7 +190,8 @@ func (q *queue) lastSuccess() time.Time {
 	return q.succeededAt
 }
 
-// succeed completes a task. An outage may have ended, so the conversation's queued messages become due.
+// succeed removes a task whose handler has succeeded. Failing tasks ahead of t no longer block the conversation.
+// Failing tasks behind t become due at once, because an outage may have ended.
 func (q *queue) succeed(t *task, began time.Time) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -204,9 +209,9 @@ func (q *queue) succeed(t *task, began time.Time) {
 	q.remove(t)
 }
 
-// fail schedules a retry. The delay is half of the time since the task's first failure. succeededAt is the value of
-// lastSuccess from before the attempt, so that an outage that ends during the attempt does not make the task count as
-// poison.
+// fail schedules a retry. The delay is half of the time since the task's first failure, limited by shortestBackoff and
+// longestBackoff. The caller must read succeededAt from lastSuccess before the attempt. Otherwise, if an outage ended
+// during the attempt, another message's success would make this task count as poison.
 func (q *queue) fail(t *task, replies []string, succeededAt time.Time, timeToLive time.Duration) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -47,14 +47,15 @@ func IsFloor(order uint64) bool { return order >= FirstEra.Floor() && order%(1<<
 func SameEra(a, b uint64) bool { return a>>eraShift == b>>eraShift || max(a, b) < FirstEra.Floor() }
 
 const (
-	// numbersPerMilli is the slope of StartFloor's line. It must exceed the average rate at which any one counter
-	// issues numbers. At this slope, a seq stays below FirstEra's floor for eight years.
+	// numbersPerMilli is how fast the result of StartFloor grows with the node's start time. It must exceed the average
+	// rate at which any one counter issues numbers. At this rate, a seq stays below FirstEra's floor for eight years.
 	numbersPerMilli = 16
-	// lap is the step by which StartFloor raises its line. The line rises by one lap in 50 days. The floors of two eras
-	// that begin 4.6 hours apart also differ by one lap.
+	// lap is the unit by which StartFloor raises the floor of a counter that has grown faster than numbersPerMilli. One
+	// lap equals 50 days of growth at that rate. The floors of two eras that begin 4.6 hours apart also differ by one
+	// lap.
 	lap = 1 << 36
-	// burstMillis allows for a burst on a new counter: StartFloor adds no lap until the counter exceeds the value that
-	// the line will have this many milliseconds later.
+	// burstMillis lets a new counter issue a burst of numbers. StartFloor adds no lap for a counter that is at most
+	// this many milliseconds ahead of steady growth at numbersPerMilli.
 	burstMillis = 1000
 )
 
@@ -66,10 +67,10 @@ const (
 // numbers that the stored rows lack. So the floor is a linear function of time (the line), evaluated at the
 // node's start time. The floor moves only when the node starts, so numbers are consecutive between starts.
 //
-// A counter can be above the line if a clock was once ahead. The line is then raised by a whole
-// number of laps. All starts from one snapshot therefore use the same line, and nothing needs to be
-// stored. One case remains: the clock may catch up with the counter between a start that was rolled
-// back and this start. The rolled-back numbers are then one lap too high, and the actor refuses them.
+// A counter can be above the line if a clock was once ahead. StartFloor then raises the line by a multiple of the
+// constant lap. Because of this rounding, all starts from one snapshot use the same line, and nothing needs to be
+// stored. There is one exception: the line may catch up with the counter between a start that was rolled back and this
+// start. The numbers issued after the rolled-back start are then one lap too high, and the actor refuses them.
 func (c *Context) StartFloor(first, last, created uint64) uint64 {
 	if c.Started == 0 {
 		return 0

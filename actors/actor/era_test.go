@@ -24,7 +24,7 @@ func newCounter() *counter {
 	return &counter{ctx: Context{Now: now, Started: now}, created: now}
 }
 
-// startAfter moves the clock, and starts the node.
+// startAfter advances the clock by d, and then simulates a start of the node.
 func (c *counter) startAfter(d time.Duration) {
 	c.ctx.Now += uint64(d.Milliseconds())
 	c.ctx.Started = c.ctx.Now
@@ -80,8 +80,9 @@ func TestStartFloorAfterAWrongClockInTheLastRelease(t *testing.T) {
 // at most once per start of the node.
 func TestStartFloorBounds(t *testing.T) {
 	for name, tc := range map[string]struct {
-		starts     int
-		ahead, gap time.Duration // how far the clock is ahead at every second start; the time between starts
+		starts int
+		// ahead is how far the clock is ahead at every other start. gap is the time between starts.
+		ahead, gap time.Duration
 		below      uint64
 	}{
 		"a crash loop":                 {1_000_000, 0, time.Second, 1 << 34},

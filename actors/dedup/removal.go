@@ -20,8 +20,8 @@ func Subject(m *storepb.Message) []byte {
 	return nil
 }
 
-// RemovedAs returns the id by which a removal identifies a message: the message's own id for a
-// reaction, and its Subject otherwise.
+// RemovedAs returns the id that a removal must name to erase m. That id is m's own id if m is a reaction, and
+// Subject(m) otherwise.
 func RemovedAs(m *storepb.Message) []byte {
 	if IsReaction(m) {
 		return m.GetId()

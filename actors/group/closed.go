@@ -70,7 +70,8 @@ func closedRequest(t *step, ask *nodepb.Ask) (*nodepb.Answer, *nodepb.Fault) {
 	case *nodepb.GroupRequest_ReadHistory, *nodepb.GroupRequest_ReadLatest, *nodepb.GroupRequest_ClearHistory:
 		return t.past().request(me, ask)
 	case *nodepb.GroupRequest_RemoveMember:
-		if roleOf(me) == roleServer { // a ban needs no row, because nobody can join
+		// Nobody can join a closed group, so a ban does not need to be stored.
+		if roleOf(me) == roleServer {
 			removeReader(t, t.readers.Member(b.RemoveMember.GetUser()))
 			return done(), nil
 		}

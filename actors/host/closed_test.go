@@ -140,7 +140,7 @@ func TestReadersLeaveAClosedGroup(t *testing.T) {
 
 	c.must(c.takeDown(secret, ""))
 	c.rest()
-	phones[0].expectNotices(1) // her device still had the message
+	phones[0].expectNotices(1) // Alice's device is notified, because it still had the message
 }
 
 // askEach concurrently sends a request for each group with a number in [first, end), and returns the responses.
@@ -188,7 +188,7 @@ func deleteBotInGroups(t *testing.T, closed, all int) {
 
 	deletion := &nodepb.Ask_ManageUser{ManageUser: &nodepb.ManageUser{Body: &nodepb.ManageUser_Delete{Delete: true}}}
 	id := c.start("bot", &nodepb.Ask{Body: deletion})
-	for n := all; c.answers[id] == nil; n-- { // groups close meanwhile
+	for n := all; c.answers[id] == nil; n-- { // close more groups while the deletion is in progress
 		if n < all-20 {
 			t.Fatal("the deletion does not end")
 		}

@@ -264,7 +264,8 @@ func TestLongListNeedsFewReads(t *testing.T) {
 		write(0, 2+device)
 	}
 	c.rest()
-	if got := len(bob.conversations()); got != peers { // conversations also compares the list with rows that are read one by one
+	// The conversations helper also checks the list against a second listing that requests the peers by name.
+	if got := len(bob.conversations()); got != peers {
 		t.Errorf("%d conversations, want %d", got, peers)
 	}
 }

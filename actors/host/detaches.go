@@ -35,7 +35,7 @@ func (d *detaches) take(id string, m *nodepb.Detach) (taken bool) {
 		return true
 	}
 	if m.GetAgain() && d.written[id] != 0 {
-		return true // the response to the first Detach is waiting for its batch
+		return true // the first Detach is answered when the batch with its writes is settled
 	}
 
 	out, recordSuffices := d.stepWithoutCore(id, m)

@@ -48,9 +48,9 @@ func (s *Shard) Inspect(id string, most observe.Size, done func(observe.Actor)) 
 	return true
 }
 
-// ScanRows passes the shard's rows to visit on a worker, until visit returns false. The scan
-// begins at the key that consists of the prefix of actor id followed by rest. ScanRows then calls
-// done on the loop. The shard must have a Loader.
+// ScanRows calls visit for the shard's rows on a worker goroutine, until visit returns false. The scan starts at the
+// key formed by appending rest to the key prefix of the actor with the given id. After the scan, ScanRows calls done on
+// the shard's event loop. The shard must have a Loader.
 func (s *Shard) ScanRows(id string, rest []byte, visit func(key, value []byte) bool, done func(error)) {
 	if !s.Leading() {
 		done(ErrNotLeading)

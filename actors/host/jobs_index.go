@@ -23,14 +23,14 @@ func (q *jobQueue) index(b *batch, j *storepb.Job) {
 	}
 
 	var e storepb.WebhookEvent
-	_ = e.UnmarshalVT(j.GetBody()) // a removal cannot match an event that is damaged
+	_ = e.UnmarshalVT(j.GetBody()) // a damaged event can be ignored, because no removal can match it
 	j.Subject = dedup.RemovedAs(e.GetMessage())
 	q.indexed++
 	q.writeIndex(b, q.last, j.GetSubject(), []byte{})
 }
 
-// writeIndex adds a write of a job's index row to batch b, or a deletion of the row if value is
-// nil. A job without a subject has no index row.
+// writeIndex adds a mutation to batch b that writes a job's index row, or deletes the row if value is nil. A job
+// without a subject has no index row.
 func (q *jobQueue) writeIndex(b *batch, number uint64, subject, value []byte) {
 	if len(subject) == 0 {
 		return

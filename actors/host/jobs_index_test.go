@@ -62,7 +62,8 @@ func TestRemovalReadsOneWindowOfEvents(t *testing.T) {
 	}
 }
 
-// Events from before the upgrade, or from a time when the queue was short, have no index row.
+// An event has no index row if it was queued before the upgrade, or while the queue was short. A removal must still
+// find the event.
 func TestRemovalFindsEventsWithoutAnIndexRow(t *testing.T) {
 	const old = 2 * limits.WebhookWindow
 	w := newJobWorld(t, limits.WebhookQueue)

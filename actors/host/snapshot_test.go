@@ -83,11 +83,12 @@ type rollbacks struct {
 	alice, bob *phone
 	vault      uint64
 	inTeam     bool                  // whether Carol is in the team
-	given      map[string][]uint64   // by counter, oldest first, including undone positions
-	live       map[string][]position // the positions that are not undone
+	given      map[string][]uint64   // every value that each counter has issued, oldest first, even if rolled back
+	live       map[string][]position // each counter's values that have not been rolled back
 }
 
-// position is a counter's value, with the number of values that the counter had issued before.
+// position is a value that a counter has issued. The field earlier is the number of values that the counter issued
+// before this value.
 type position struct {
 	value   uint64
 	earlier int

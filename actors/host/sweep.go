@@ -109,10 +109,10 @@ func (w *sweeper) visit(ids []string, more bool) {
 	})
 }
 
-// isKnownToHaveNoDeadline reports whether the term's first pass can skip a hibernated actor that has no timer. Only a
-// loaded actor sets CaughtUp on an attachment, so an actor with such an attachment was loaded in this term. That actor
-// would have a timer if it had a deadline before actorTable.horizon. The second pass is early enough to find a later
-// deadline.
+// isKnownToHaveNoDeadline reports whether the first pass of a leader's term can skip a hibernated actor that has no
+// timer. Only a loaded actor sets CaughtUp on an attachment, so CaughtUp shows that the actor was loaded in this term.
+// If the actor had a deadline before actorTable.horizon, it would have got a timer then. If its deadline is later, the
+// second pass finds the deadline in time.
 func (w *sweeper) isKnownToHaveNoDeadline(attachments []actor.Attachment) bool {
 	return w.first && !w.all && slices.ContainsFunc(attachments, func(a actor.Attachment) bool { return a.CaughtUp })
 }

@@ -27,7 +27,9 @@ type usage struct {
 	timerAt   uint64 // when its timer fires; 0 if that is not known
 	chatting  bool   // it has had an input that is not Brief
 	cached    bool   // the cache had rows of the actor at its activation
-	polled    bool   // a long poll has requested typing and signals; only a loaded core buffers them until the next poll
+	// polled is set when a long poll requests typing indicators and signals. The actor can buffer these until the next
+	// poll only while it is loaded.
+	polled bool
 }
 
 func (t *actorTable) fireTimers(now uint64) {

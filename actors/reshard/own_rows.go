@@ -20,7 +20,7 @@ func (c *copier) copyOwnRow(r row) error {
 	case mailbox.Job:
 		return c.copyJob(r)
 	case mailbox.OutboxNumber, mailbox.JobQueue: // counted again
-	case mailbox.JobIndex: // the jobs get new numbers, and count as unindexed
+	case mailbox.JobIndex: // not copied: the copied jobs get new numbers, and are treated as having no index row
 	case mailbox.Resume:
 		if _, isBranch := branch.GroupOf(string(r.suffix)); !isBranch {
 			c.put(c.ShardOf(string(r.suffix)), r)

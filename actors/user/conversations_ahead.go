@@ -29,7 +29,7 @@ type peerRows struct {
 }
 
 type scannedRows struct {
-	values map[string][]byte // by suffix
+	values map[string][]byte // row values, by key suffix
 	end    []byte            // the first suffix that the scan has left unread, or nil if it has read the whole range
 }
 

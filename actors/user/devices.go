@@ -151,7 +151,8 @@ func (ds *devices) link(m *nodepb.LinkDevice, unclaimed bool) *device {
 	row.RefreshHash, row.Keyless, row.Unclaimed = m.GetRefreshHash(), ds.linksKeyless(), unclaimed
 	ds.u.put(mailbox.Device, mailbox.U32(row.GetDevice()), row)
 	ds.u.raiseDevice(hook.DeviceLinked, row)
-	if len(ds.list) == 0 { // every group must now wait for the user's acks
+	// This is the user's only device. Every group, even an unencrypted one, must now wait for the user's acks.
+	if len(ds.list) == 0 {
 		ds.u.answers.noteDevicesChanged()
 	} else {
 		ds.u.answers.noteReaderAdded()

@@ -51,7 +51,7 @@ type State struct {
 	lateTimers []*lateTimer
 	departure  *departure
 
-	joinedAhead *joinedPage // read by Prepare, for the first step only
+	joinedAhead *joinedPage // everJoined's first page, which Prepare reads in advance; used only in the first step
 }
 
 func newState(id string, k *kind) *State {

@@ -40,7 +40,7 @@ func TestLoggingOutOthersNeedsAYes(t *testing.T) {
 	defer sdk.Close()
 	for _, typed := range []string{"\n", "yellow password\n"} {
 		flow.console = newConsole(strings.NewReader(typed), nil, io.Discard)
-		flow.console.file = os.Stdin // stands for a terminal
+		flow.console.file = os.Stdin // makes the console treat its input as a terminal
 		if err := flow.changePassword(t.Context(), a, sdk); !errors.Is(err, errDeclined) {
 			t.Errorf("a change of the password after %q: %v", typed, err)
 		}

@@ -340,7 +340,8 @@ func (c *call) invite(ctx context.Context) error {
 		return c.print(made)
 	}
 	fmt.Fprintf(c.out, "%s  valid until %s\n", cmp.Or(made.Link, made.Code), made.ExpiresAt.Format(time.RFC3339))
-	if made.Warning != "" { // a script reads the link from the standard output
+	// The warning is not printed to standard output, because scripts read the link from there.
+	if made.Warning != "" {
 		fmt.Fprintf(c.prompt, "WARNING: %s.\n", shown(made.Warning))
 	}
 	return nil

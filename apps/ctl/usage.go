@@ -9,7 +9,7 @@ import (
 	"github.com/rookery-im/rookery/internal/domain/observe"
 )
 
-// showUsage runs `usage`.
+// showUsage runs the `usage` command, which shows each node's disk and memory usage.
 func (c *call) showUsage(ctx context.Context) error {
 	var u observe.Usage
 	if err := c.ask(ctx, http.MethodGet, "/v1/usage", &u); err != nil {

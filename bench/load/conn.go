@@ -140,7 +140,9 @@ func (e *Engine) source(i int) (netip.Addr, error) {
 	case s.isSimulated(&e.conns[i]):
 		ip, err := simsock.Reserve()
 		return netip.AddrFrom4(ip), err
-	case len(s.Sources) > 0: // consecutive devices use different targets, so each source connects to every target
+	// Consecutive devices use different targets. The source changes only after each cycle through the targets, so that
+	// every source connects to every target.
+	case len(s.Sources) > 0:
 		return s.Sources[i/len(s.Targets)%len(s.Sources)], nil
 	case s.Targets[e.conns[i].target].ManySources():
 		k := i / PerSource

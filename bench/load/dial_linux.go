@@ -20,7 +20,7 @@ func socketAddress(ip netip.Addr, port uint16) (family int, address syscall.Sock
 	return syscall.AF_INET6, &syscall.SockaddrInet6{Port: int(port), Addr: ip.As16()}
 }
 
-// bindSource gives a socket its source address, unless that is the zero Addr.
+// bindSource binds a socket to the source address. It does nothing if source is the zero Addr.
 func bindSource(fd int, source netip.Addr) error {
 	if !source.IsValid() {
 		return nil
@@ -32,7 +32,7 @@ func bindSource(fd int, source netip.Addr) error {
 	return syscall.Bind(fd, from)
 }
 
-// dial starts a connection without waiting for it. Writes are accepted once it is established.
+// dial starts a non-blocking connect. The socket accepts writes once the connection is established.
 func dial(target *endpoint.Endpoint, source netip.Addr) (int, error) {
 	family, to := socketAddress(target.IP.Addr(), target.IP.Port())
 	fd, err := syscall.Socket(family, syscall.SOCK_STREAM|syscall.SOCK_NONBLOCK|syscall.SOCK_CLOEXEC, 0)

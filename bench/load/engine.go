@@ -91,7 +91,7 @@ type Engine struct {
 	drive    *Drive
 	driven   int64 // when the drive began
 	schedule *pace.Schedule
-	picks    *rand.Rand // picks only flows, so a seed yields the same flows however the server responds
+	picks    *rand.Rand // used only to choose flows, so that the server's responses cannot change the sequence for a seed
 	choices  []int      // the flows of Drive.ToOffline
 	stalled  []int32    // flows that wait to resume after an error
 	resumeAt int64      // when upkeep next looks at them

@@ -23,7 +23,8 @@ type Setup struct {
 	// PayloadMax.
 	Payload    int `json:"payload"`
 	PayloadMax int `json:"payloadMax,omitempty"`
-	// Sources are the local addresses of the connections. If it is empty, connections to loopback use addresses from Subnet.
+	// Sources are the local addresses of the connections. If Sources is empty, connections to loopback use addresses
+	// from Subnet.
 	Sources []netip.Addr `json:"sources,omitempty"`
 	// Subnet is the second byte of the source addresses, 127.Subnet.x.y. No two
 	// engines share one.

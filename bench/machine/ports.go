@@ -9,7 +9,7 @@ type Ports struct {
 	timeWaitMax int
 }
 
-// ReadPorts reads the settings of this network namespace, from Linux's /proc under root.
+// ReadPorts reads the port settings of this network namespace from Linux's /proc. root is the root of the file system.
 func ReadPorts(root fs.FS) (p Ports) {
 	const settings = "proc/sys/net/ipv4/"
 	f := files{root}

@@ -29,9 +29,9 @@ type GeneratorUsage struct {
 	Name        string  `json:"name"`
 	Cores       float64 `json:"cores"`
 	CoreLimit   float64 `json:"coreLimit"`
-	CoreWait    float64 `json:"coreWait"` // main process only, excluding other workers
+	CoreWait    float64 `json:"coreWait"` // measured for the main process only, not for other workers
 	LoopBusy    float64 `json:"loopBusy"`
-	RoundTripMs float64 `json:"roundTripMs,omitempty"` // to the first address, before the run
+	RoundTripMs float64 `json:"roundTripMs,omitempty"` // to the first server address, measured before the run
 }
 
 // The values of Bottleneck.Resource.
@@ -73,9 +73,9 @@ type candidate struct {
 	subject, detail string
 }
 
-// rank orders the resources that are near their limits. The CPU ranks high, because a lack of CPU also lengthens the measured
-// syncs and round trips. The disk ranks last, because syncs are batched: the disk is always busy long before it limits
-// throughput.
+// rank returns the candidate's priority as a bottleneck, or 0 if the resource is not near its limit. The CPU ranks
+// above the links and the disk, because a lack of CPU also lengthens the measured round trips and syncs. The disk ranks
+// last, because syncs are batched: the disk is always busy long before it limits throughput.
 func (c candidate) rank() int {
 	switch {
 	case c.share < nearLimit:

@@ -99,7 +99,7 @@ func TestBottleneckExplainsAWaitForACore(t *testing.T) {
 	check("it waited for CPU because of other processes (other processes used 1.42 cores; it used 0.40 and waited for 1.06 more); 2 of 3 nodes had a similar wait.",
 		"[node 1 0.4 4 1.06 1.42 30%")
 
-	p.OtherCores, p.Nodes[1].CoreWait = 0, 0 // as for nodes on other machines
+	p.OtherCores, p.Nodes[1].CoreWait = 0, 0 // OtherCores is 0 when the nodes run on other machines
 	check("because of other processes or a CPU quota (it used 0.40 cores and waited for 1.06 more).", "[node 1 0.4 4 1.06 30%")
 
 	p.Nodes[0].CoreWait, p.Generators[0].CoreWait = 0, 0.9

@@ -76,8 +76,10 @@ func LoadDifferences(a, b *Result) []string {
 	if share(a) != share(b) {
 		all = append(all, fmt.Sprintf("the result covers %s, not %s", share(b), share(a)))
 	}
-	bothFinished := a.Incomplete == "" && b.Incomplete == ""    // a run may end before it counts its sessions
-	if all == nil && bothFinished && a.Sessions != b.Sessions { // up to release 0.9, a run could be smaller than its flags
+	// An incomplete run may have ended before it counted its sessions.
+	bothFinished := a.Incomplete == "" && b.Incomplete == ""
+	// Up to release 0.9, a run could connect fewer sessions than its flags requested.
+	if all == nil && bothFinished && a.Sessions != b.Sessions {
 		all = append(all, fmt.Sprintf("%d sessions were connected, not %d", b.Sessions, a.Sessions))
 	}
 	return all

@@ -36,7 +36,8 @@ func shellCommand(args []string) string {
 	return strings.Join(words, " ")
 }
 
-// nodeRows returns a header row, and each node's usage in the phase of the bottleneck. A generator gets a row too if it is the bottleneck.
+// nodeRows returns a table of each node's usage during the phase in which the bottleneck was found. The first row is
+// the header. A generator gets a row too if it is the bottleneck.
 func (r *Result) nodeRows() (rows [][]string) {
 	for _, p := range r.Phases {
 		if r.Bottleneck != nil && p.Name == r.Bottleneck.Phase && len(p.Nodes) > 0 {

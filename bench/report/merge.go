@@ -44,7 +44,8 @@ func Merge(files []File) (*Result, error) {
 	return &r, nil
 }
 
-// byPart labels each text with the part that it came from, unless all parts have that text.
+// byPart collects the texts of all parts, without duplicates. A text that only some parts have is prefixed with the
+// part that it came from.
 func byPart(parts []File, texts func(*Result) []string) (all []string) {
 	for _, part := range parts {
 		for _, text := range texts(part.Result) {
@@ -121,14 +122,14 @@ func (p *Phase) add(o *Phase) {
 	if p.Step {
 		p.Rate += o.Rate
 		p.DeliveriesPerSecond += o.DeliveriesPerSecond
-	} else if longest := max(p.Seconds, o.Seconds); longest > 0 { // a task lasts until its slowest part is done
+	} else if longest := max(p.Seconds, o.Seconds); longest > 0 { // the phase lasts until its slowest part finishes
 		p.DeliveriesPerSecond = (p.DeliveriesPerSecond*p.Seconds + o.DeliveriesPerSecond*o.Seconds) / longest
 		p.Seconds, p.Rate = longest, float64(p.Messages)/longest
 	}
 }
 
-// addSeries returns the series with another part's client metrics added. The parts take their samples at different times, so each
-// sample gets the other part's mean over the same interval.
+// addSeries returns a copy of series with another part's client metrics added. The parts take their samples at
+// different times, so addSeries adds to each sample the other part's mean over the same interval.
 func addSeries(series, other []Second) []Second {
 	sum, from := slices.Clone(series), 0.0
 	for i := range sum {
@@ -142,7 +143,8 @@ func addSeries(series, other []Second) []Second {
 	return sum
 }
 
-// meanBetween returns the mean of the client metrics between two times, as far as the series covers that interval.
+// meanBetween returns the time-weighted mean of the client metrics between two times. It ignores any part of the
+// interval after the last sample.
 func meanBetween(series []Second, from, to float64) (mean Second) {
 	i, _ := slices.BinarySearchFunc(series, from, func(s Second, at float64) int { return cmp.Compare(s.At, at) })
 	if i == len(series) {
@@ -166,7 +168,9 @@ func (p *Phase) finishMerge() {
 		p.WithWarmUp = p.WarmUpHistograms.Latencies()
 	}
 	p.Histograms, p.WarmUpHistograms = nil, nil
-	if p.Step && p.Rate > 0 { // only in a step do part 1's server metrics cover the messages of all parts
+	// The server metrics come from part 1. They cover the messages of all parts only if the phase is a step, so other
+	// phases get no per-message costs.
+	if p.Step && p.Rate > 0 {
 		p.ServerCPUPerMillion, p.ClientCPUPerMillion = 1e6*p.ServerCores/p.Rate, 1e6*p.ClientCores/p.Rate
 		p.BytesWrittenPerMessage = float64(p.BytesWritten) / p.Seconds / p.Rate
 	}

@@ -39,7 +39,7 @@ func Differences(a, b map[string]string) (all []string) {
 
 // foreignTo describes the differences that show that two parts belong to different runs, or returns nil.
 func (f File) foreignTo(other File) []string {
-	if f.Scenario != other.Scenario { // all flags would differ too
+	if f.Scenario != other.Scenario { // report only the scenario, because the flags of different scenarios differ too
 		return []string{fmt.Sprintf("the scenario is %s, not %s", f.Scenario, other.Scenario)}
 	}
 	ours, theirs := f.identity(), other.identity()

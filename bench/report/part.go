@@ -8,13 +8,13 @@ import (
 	"github.com/rookery-im/rookery/bench/machine"
 )
 
-// Part is one of several load generators that share a run.
+// Part identifies one of several load generators that run a benchmark together.
 type Part struct {
 	Index   int       `json:"index"` // from 1
 	Of      int       `json:"of"`
 	StartAt time.Time `json:"startAt"`
 	Cluster string    `json:"cluster,omitempty"` // the cluster's id, if the generator reached the cluster
-	// LateSeconds is set if the generator was not ready at StartAt.
+	// LateSeconds is how long after StartAt the generator became ready, or 0 if it was ready in time.
 	LateSeconds float64 `json:"lateSeconds,omitempty"`
 }
 

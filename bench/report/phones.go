@@ -88,7 +88,8 @@ func (r *Result) SetHighest(rate float64, confirmation Phase) {
 	}
 }
 
-// SetHighestStep is SetHighest for a run without a search. It takes the last step before the first step that misses the target.
+// SetHighestStep calls SetHighest for a run that did not search for the highest rate. It uses the last step before the
+// first step that misses the target latency.
 func (r *Result) SetHighestStep() {
 	var highest Phase
 	for _, p := range r.byLoad() {

@@ -91,7 +91,7 @@ type Result struct {
 
 	// phones, whose latencies and costs per message are those of the last kind of chat
 	Population       string  `json:"population,omitempty"`                  // waking or resident
-	TargetP99Ms      float64 `json:"targetP99Ms,omitempty"`                 // set only if the run tested this target
+	TargetP99Ms      float64 `json:"targetP99Ms,omitempty"`                 // 0 if the run had no latency target
 	HighestRate      float64 `json:"highestRate,omitempty"`                 // deliveries/s, see Phase.Holds
 	ConfirmedSeconds float64 `json:"highestRateConfirmedSeconds,omitempty"` // of the phase in which it held
 	AtHighest        Chat    `json:"atHighest,omitzero"`
@@ -118,7 +118,7 @@ type Result struct {
 
 	Browsers *Browsers `json:"browsers,omitempty"`
 
-	// join
+	// The results of the join scenario.
 	P99Ratio      float64 `json:"p99Ratio,omitempty"`      // p99 delivery latency during the move, divided by the p99 before it
 	MoveSeconds   float64 `json:"moveSeconds,omitempty"`   // from the node's start until every group is where it ought to be
 	MovedReplicas float64 `json:"movedReplicas,omitempty"` // of shards, that are where none was before
@@ -138,7 +138,7 @@ type Result struct {
 	// resent their unanswered messages.
 	LostConnections int `json:"lostConnections"`
 
-	// Closes is the event that frees a slot in a send window of the pairs scenario: sent or receipt.
+	// Closes names the event that frees a slot in a sender's window in the pairs scenario: "sent" or "receipt".
 	Closes string `json:"closes,omitempty"`
 	// Window1 and OpenLoop are phases of the pairs scenario.
 	Window1  *Phase `json:"window1,omitempty"`

@@ -8,8 +8,9 @@ import (
 	"strings"
 )
 
-// A step is a phase at a given rate. Closed loops and the trials of a search are not steps.
-// The phase of a restart is a step of the chat type that it continues.
+// A step is a phase that runs at a fixed target rate. Closed-loop phases and the trials of a rate search are not steps.
+// A phase in which nodes restart counts as a step of the chat type whose traffic continues during the restart.
+// Requirements are checked as follows:
 //
 //   - A maximum is checked in every step of each run. A message that is still in flight at the end of a step
 //     counts with its latency so far.

@@ -222,7 +222,9 @@ func (i *Idle) Run(ctx context.Context, env *Env) (_ *report.Result, err error) 
 		}
 		r.MaxStallMs = max(r.MaxStallMs, stall)
 	}
-	r.Phases[len(r.Phases)-1].Generators = nil // a forced garbage collection uses all CPU, but is not a bottleneck
+	// The last phase forces a garbage collection, which uses all CPU. Drop the generator's usage in that phase, so that
+	// it is not reported as a bottleneck.
+	r.Phases[len(r.Phases)-1].Generators = nil
 	each, err := w.oneToEach(ctx, 0, sample)
 	if err != nil {
 		return nil, err

@@ -322,7 +322,7 @@ func histograms(p *report.Phase, r load.Report) report.Histograms {
 		report.Sent: r.Sent, report.Deliver: r.Delivered, report.Receipt: r.Receipted, report.LastMember: r.Last,
 		report.Attempt: r.Attempt, report.Ping: r.Ping, report.Visit: r.Visit, report.Late: r.Late,
 	}
-	if p.Offered == 0 { // in a closed loop, only the pings have a schedule
+	if p.Offered == 0 { // in a closed loop, only pings are scheduled, so only pings can be late
 		h[report.Late] = r.PingLate
 	}
 	return h

@@ -35,7 +35,7 @@ type Million struct {
 const (
 	millionMost = stepMost * stepsMost // maximum number of sessions
 	stepMost    = 19_000               // maximum number of sessions per step
-	stepsMost   = 128                  // each step has up to two processes, and a /16 of source addresses
+	stepsMost   = 128                  // maximum number of steps; each uses up to two processes and a /16 of source addresses
 	stepTimeout = time.Minute
 	nodeSpare   = 1000 // descriptors that a node does not give to sessions
 	growShare   = 0.65 // of Within; the rest is for the messages

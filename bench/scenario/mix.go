@@ -13,7 +13,7 @@ import (
 type mix map[int]float64
 
 const (
-	directSize = 0 // stands for direct chats
+	directSize = 0 // the key of direct chats in a mix
 	kindsMax   = 16
 	weightMax  = 1e6
 )
@@ -25,7 +25,7 @@ var groupKind = regexp.MustCompile(`^groups?(\d{1,7})$`)
 // sizeOf returns the group size of a chat type, such as direct or group8.
 func sizeOf(kind string) (size int, known bool) {
 	if m := groupKind.FindStringSubmatch(kind); m != nil {
-		size, _ = strconv.Atoi(m[1]) // the pattern allows only a few digits
+		size, _ = strconv.Atoi(m[1]) // cannot fail: groupKind matches at most 7 digits
 		return size, size >= 2
 	}
 	return directSize, kind == directChats
@@ -70,7 +70,8 @@ func (m *mix) Set(list string) error {
 	return nil
 }
 
-// of returns the mix for one value of --chats.
+// of returns the mix to use for one value of --chats. If the value names a single chat type, the result has only that
+// type. Otherwise the result is m.
 func (m mix) of(chats string) mix {
 	if size, isOneKind := sizeOf(chats); isOneKind {
 		return mix{size: 1}

@@ -12,7 +12,7 @@ import (
 // Divisible is a scenario that can be split among several generators. There is no coordinator. To stay synchronized,
 // each generator either follows a schedule that begins at --start-at, or watches the servers' metrics.
 type Divisible interface {
-	// Divide reduces the scenario's sizes and rates to the given part's share. They must already be validated.
+	// Divide reduces the scenario's sizes and rates to the given part's share. The scenario must already be validated.
 	Divide(report.Part)
 }
 
@@ -21,7 +21,7 @@ const (
 	lateMax = time.Second
 	// partGap is the pause after a phase, which lets all parts finish that phase.
 	partGap = 3 * time.Second
-	// readByFirstPart is the reason that parts 2 and up report for having no server metrics.
+	// readByFirstPart is the explanation that every part except part 1 gives for its missing server metrics.
 	readByFirstPart = "only part 1 reads them"
 	// othersWithin limits the wait for the sessions of the other parts.
 	othersWithin = time.Hour
@@ -100,7 +100,8 @@ func (e *Env) awaitAllParts(ctx context.Context, sessions int) error {
 		if connected >= sessions {
 			return pass(ctx, partGap)
 		}
-		if now := m[metricConnections] + m[metricActivations]; now > progress { // a part may still be creating its users
+		// Actor activations count as progress too, because another part may still be creating its users.
+		if now := m[metricConnections] + m[metricActivations]; now > progress {
 			progressed, progress = time.Now(), now
 		}
 		if time.Since(progressed) > shutOutAfter || time.Since(began) > othersWithin {
@@ -118,7 +119,7 @@ type sessions struct {
 	all      int // the total over all parts, set by Divide
 }
 
-// Divide keeps the part's share of the pairs.
+// Divide reduces Sessions to the part's share, without splitting a pair of users.
 func (s *sessions) Divide(part report.Part) {
 	s.all, s.Sessions = s.Sessions, 2*part.Share(s.Sessions/2)
 }

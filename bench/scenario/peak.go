@@ -45,7 +45,7 @@ func (*Peak) NeedsLimits() bool { return true }
 // Validate reports every invalid parameter.
 func (p *Peak) Validate() error { return p.phones.Validate() }
 
-// Divide keeps a part's share of the users and rates.
+// Divide reduces the users and rates to the part's share.
 func (p *Peak) Divide(part report.Part) { p.phones.Divide(part) }
 
 // Run measures once.

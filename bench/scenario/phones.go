@@ -138,11 +138,13 @@ func (f rampFlag) Set(list string) (err error) {
 	return nil
 }
 
-// Divide keeps a part's share of the users and rates. Parts skip the search and the cost phases, which would need a coordinator.
+// Divide reduces the users and rates to the part's share. It also turns off the rate search and the cost phases, which
+// would need a coordinator.
 func (p *Phones) Divide(part report.Part) {
 	p.parts, p.Search, p.Costs = part.Of, false, false
 	p.Users, p.Connects = part.Share(p.Users), p.Connects/float64(part.Of)
-	if p.accounts > 0 { // the number of users with chats is rounded in each part
+	// Each part rounds its own number of users with chats, so that number can exceed the part's share of the accounts.
+	if p.accounts > 0 {
 		p.accounts = max(part.Share(p.accounts), people.New(p.Users, p.Offline, 0).All)
 	}
 }

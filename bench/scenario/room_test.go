@@ -14,7 +14,8 @@ import (
 	"github.com/rookery-im/rookery/bench/target"
 )
 
-// A run that would run out of ports halfway is refused. A closed connection keeps its port, unless the kernel reuses it.
+// A run that would run out of ports partway through is refused before it starts. A closed connection still occupies its
+// port, unless tcp_tw_reuse lets the kernel reuse the port.
 func TestPortsMustSuffice(t *testing.T) {
 	for _, c := range []struct {
 		to, reuse             string

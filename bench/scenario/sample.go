@@ -23,7 +23,7 @@ type sample struct {
 	system    machine.System
 	metrics   target.Metrics
 	nodes     []target.Reading      // per-node readings; metrics is their sum
-	generator report.GeneratorUsage // excludes the values that load reports
+	generator report.GeneratorUsage // setUsage fills in Cores, LoopBusy and CoreWait
 	waited    time.Duration         // how long this process has waited for a core
 	series    []report.Second
 	// pause bounds the collector's longest pause so far, and exactPause is the longest that is known exactly.
@@ -156,10 +156,12 @@ func (e *Env) sentByAllParts(ours float64) float64 {
 	switch {
 	case e.Part == nil:
 		return ours
-	case ours == 0: // another part may have begun to send a moment earlier
+	case ours == 0: // this part has sent nothing yet, but another part may have started a moment earlier
 		return math.Inf(1)
 	}
-	return float64(e.Part.Of) * (ours + 4*math.Sqrt(ours)) // each part has its own random schedule
+	// The parts send on independent random schedules, so allow each part four standard deviations above this part's
+	// count.
+	return float64(e.Part.Of) * (ours + 4*math.Sqrt(ours))
 }
 
 func isForeign(all, ours float64) bool { return all > ours*(1+foreignShare)+foreignSlack }

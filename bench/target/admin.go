@@ -63,7 +63,7 @@ type About struct {
 	Listen          string          `json:"listen"`
 	Registration    string          `json:"registration"`
 	CheckpointEvery string          `json:"checkpointEvery"`
-	Connections     int             `json:"connections"` // the maximum number that the node accepts
+	Connections     int             `json:"connections"` // the node's connection limit
 	ShardLoops      int             `json:"shardLoops"`
 	Rates           map[string]Rate `json:"rates"`
 }
@@ -159,7 +159,7 @@ func (a *Admin) ClockSkew(ctx context.Context) (time.Duration, error) {
 	if err != nil {
 		return 0, fmt.Errorf("target: the node's time: %w", err)
 	}
-	theirs = theirs.Add(time.Second / 2) // the header is rounded down
+	theirs = theirs.Add(time.Second / 2) // the Date header is rounded down to a whole second
 	return max(0, asked.Sub(theirs), time.Until(theirs)), nil
 }
 

@@ -41,7 +41,7 @@ func Given(ctx context.Context, admins []string, credentials adminkey.Files, pid
 	for i, n := range all {
 		switch at := slices.IndexFunc(cluster.Members, func(m Member) bool { return m.Node == n.About.Node }); {
 		case at >= 0:
-			n.name = fmt.Sprintf("node %d", cluster.Members[at].Number) // as in rookery ctl status
+			n.name = fmt.Sprintf("node %d", cluster.Members[at].Number) // the name that `rookery ctl status` shows
 		case i > 0:
 			return nil, fmt.Errorf("--admin %s: the node is not in the cluster of %s", admins[i], admins[0])
 		default:

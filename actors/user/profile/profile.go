@@ -97,7 +97,7 @@ func (f Feature) get(ask *nodepb.Ask) {
 		v.Profile.LastSeen, v.Profile.Groups, v.Profile.ReadReceipts = p.GetLastSeen(), p.GetGroups(), p.GetReadReceipts()
 	}
 	if f.user.Ignores(ask.GetAsker()) {
-		v.Profile.Picture, v.Profile.About = "", "" // as if the user had removed them
+		v.Profile.Picture, v.Profile.About = "", "" // a blocked user sees the profile as if these fields were unset
 	}
 	if f.user.ShowsPresenceTo(ask.GetAsker()) {
 		v.Online, v.LastSeen = f.user.Presence()

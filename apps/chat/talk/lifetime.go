@@ -45,7 +45,8 @@ func (c *Conversation) NextLifetime(id string) Lifetime {
 		earlier = earlier[:i]
 	}
 	for _, l := range slices.Backward(earlier) {
-		if l.Body.Kind == KindTimer && !l.failed { // a pending timer has no time yet
+		// The server has not yet assigned a time to a pending timer message, so SetAt stays 0.
+		if l.Body.Kind == KindTimer && !l.failed {
 			return Lifetime{Seconds: l.Body.Seconds}
 		}
 	}
@@ -63,7 +64,9 @@ func (c *Conversation) lifetimeAt(at uint64) Lifetime {
 // the one this device knows. The timer applies from that message onward, so it deletes no earlier messages.
 func (m *Model) adoptMissedTimer(c *Conversation, e Arrived) []Effect {
 	stated, known := e.Body.Lifetime, c.lifetimeAt(e.Time)
-	isMisdated := stated.SetAt >= e.Time && c.HasTimers() // the stated timer may be older than the known timers
+	// A timer cannot have been set after the message that carries it. If SetAt says so, SetAt is unreliable, and the
+	// carried timer may be older than the timers that this device knows.
+	isMisdated := stated.SetAt >= e.Time && c.HasTimers()
 	isNews := stated.SetAt > known.SetAt && stated.Seconds != known.Seconds && !isMisdated
 	isTrusted := !e.Paged && e.Body.Warning() == ""
 	if !isNews || !isTrusted || e.Body.Kind == KindTimer {

@@ -161,7 +161,7 @@ type player struct {
 	model   *Model
 	peer    string
 	now     int
-	carried map[string]Lifetime // by the id of a queued message
+	carried map[string]Lifetime // the Lifetime that each queued message carries, by message id
 	saved   []Event             // as in the history file
 }
 
