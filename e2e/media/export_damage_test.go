@@ -12,7 +12,7 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/harness"
 )
 
-// An export lists a file that is permanently lost, and still contains the owner's other data.
+// If a file is permanently lost, an export lists the file as incomplete, and still contains the owner's other data.
 func TestExportNamesLostFiles(t *testing.T) {
 	t.Parallel()
 	for name, lose := range map[string]func(path string) error{
@@ -37,8 +37,8 @@ func TestExportNamesLostFiles(t *testing.T) {
 	}
 }
 
-// An export also lists an object that S3 has lost. While S3 is down, the export fails, because a later export can be
-// complete.
+// An export also lists an object that S3 has lost. While S3 is down, the export fails instead, because the objects are
+// only unavailable and a retry can return them.
 func TestExportFromS3(t *testing.T) {
 	t.Parallel()
 	s3 := harness.StartS3(t)

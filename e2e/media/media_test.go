@@ -164,7 +164,7 @@ func halfRequest(s *harness.Server, text string) string {
 	}
 	defer conn.Close()
 	_, err = io.WriteString(conn, text)
-	if !strings.Contains(text, "10000000000") { // that request must be answered without waiting for a body
+	if !strings.Contains(text, "10000000000") { // the server must refuse the 10 GB request without waiting for its body
 		err = errors.Join(err, conn.(*net.TCPConn).CloseWrite())
 	}
 	if err = errors.Join(err, conn.SetDeadline(time.Now().Add(10*time.Second))); err != nil {
@@ -190,7 +190,7 @@ func TestMediaExpires(t *testing.T) {
 	var group struct{ Group string }
 	alice.Decode(201, "POST", "/v1/groups", `{"icon":"`+icon.ID+`"}`, &group)
 
-	// The second round lasts until after the sweep has checked whether the pictures are still in use.
+	// The loop runs twice, so that the expiry sweep has time to check whether the picture and the icon are still in use.
 	for range 2 {
 		plain := alice.Upload("type=image", "image/png", []byte("plain"))
 		var renewed harness.Uploaded

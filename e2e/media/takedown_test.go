@@ -14,8 +14,8 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/harness"
 )
 
-// A takedown deletes every id with the same bytes, whatever refers to that id. Deleting an account deletes only the
-// account's own ids.
+// A takedown deletes every media id whose file has the same content, even if a message or a profile refers to the id.
+// Deleting an account deletes only the account's own media ids.
 func TestTakedownInS3(t *testing.T) {
 	t.Parallel()
 	s3 := harness.StartS3(t)

@@ -29,8 +29,8 @@ func TestVaultKeepsMedia(t *testing.T) {
 	s.Restart()
 	alice, bob, carol = client("alice"), client("bob"), client("carol")
 
-	// The refused file got its hold last, so the sweep that deletes it has already checked the holds of the other
-	// files.
+	// The refused request put a hold (a vault's reference) on the large file after all other files had theirs. So once
+	// the sweep has deleted the large file, it has also checked the holds on the other files.
 	s.AwaitMediaFiles(4)
 	bob.ExpectVault(first.Version, shared, left, deleted, orphan)
 	bob.Expect(left, []byte("left"))

@@ -60,8 +60,8 @@ func TestContactsAndStatusSurviveACrash(t *testing.T) {
 	one.ExpectStatus(429, "POST /v1/contacts/lookup", carol, harness.LookupBody(1000, 1001))
 }
 
-// A change of the contact list changes at once what a watcher sees. A new account with a deleted contact's name sees no
-// presence.
+// A change to a user's contact list immediately changes who can see that user's presence. A new account that reuses the
+// name of a deleted contact cannot see the presence.
 func TestContactListDecidesPresence(t *testing.T) {
 	t.Parallel()
 	s := harness.StartServer(t, "--shards", "4")
@@ -89,8 +89,8 @@ func TestContactListDecidesPresence(t *testing.T) {
 	watcher.ExpectPresence(true)
 }
 
-// Once the daily lookup limit is reached, key requests reveal nothing about strangers. The keys of all other users stay
-// available.
+// Once a user has reached the daily lookup limit, key requests reveal nothing about strangers. The user can still get
+// the keys of known users, such as contacts and members of a shared group.
 func TestKeysOfStrangersCountAsLookups(t *testing.T) {
 	t.Parallel()
 	s := harness.StartServer(t, "--shards", "4", "--rate-requests", "100000/100000")

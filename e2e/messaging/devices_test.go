@@ -107,7 +107,7 @@ func TestDevicesComeAndGo(t *testing.T) {
 	}
 }
 
-// The queue for password checks accepts 16 requests from one client, but this limit does not apply to the operator.
+// The queue for password checks accepts at most 16 requests from one client, but this limit does not apply to the operator.
 func TestBulkTakesManyPasswords(t *testing.T) {
 	t.Parallel()
 	s := harness.StartServer(t)

@@ -26,8 +26,8 @@ func TestErasure(t *testing.T) {
 	p.WantKept()
 }
 
-// Two nodes erase although the third is down. The third erases too once it has caught up. It needs a Raft snapshot for
-// that, because the others have deleted their logs.
+// Two nodes erase deleted data from their disks although the third node is down. The third node erases the data once it
+// has caught up. It must catch up from a Raft snapshot, because the other nodes have deleted their logs.
 func TestErasureWithADeadFollower(t *testing.T) {
 	t.Parallel()
 	c := harness.StartCluster(t, 3, "--shards", "2", "--checkpoint-every", "50ms")

@@ -119,7 +119,8 @@ func readsOnlyWhileAMember(_ *testing.T, c groupCast) {
 	c.bob.Write(`{"ref":2,"send":%s}`, harness.GroupMessage(id, "no"))
 	c.bob.Await("error permission_denied")
 
-	// Adding them again gives each a final event. Any entry that they should not get would arrive before that event.
+	// Adding Bob and Carol again sends each of them a final event. Any entry that was wrongly sent to them would arrive
+	// before that event.
 	c.alice.Do("PUT"+path+"/members/bob", "", nil)
 	c.alice.Do("PUT"+path+"/members/carol", "", nil)
 	c.bob.Expect(id, "3 alice added bob", "4 alice added carol", "5 alice: during", "6 alice removed carol", "7 bob removed bob", "9 alice added bob", "10 alice added carol")
@@ -346,8 +347,8 @@ func pollAndAck(d *harness.GroupDevice, frames int) error {
 	return d.REST.Ack(d.T.Context(), after)
 }
 
-// Bob unlinks a device, which changes the group's epoch while Alice has sends queued. None of her sends is accepted
-// until she repeats the first with the new epoch.
+// Bob unlinks a device, which changes the group's epoch while Alice has messages queued. The server accepts none of her
+// messages until she resends the first message with the new epoch.
 func TestGroupEpochKeepsTheOrder(t *testing.T) {
 	t.Parallel()
 	s := harness.StartServer(t)

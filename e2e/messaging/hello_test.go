@@ -15,8 +15,8 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/harness"
 )
 
-// A client need not wait for the welcome. After a restart no token is cached, so a worker is still
-// checking the hello when the next message begins. That message may be larger than a hello.
+// A client may send before it receives the welcome. After a restart no token is cached, so a worker is still checking
+// the hello when the next message starts to arrive. The size limit for a hello must not apply to that message.
 func TestLargeSendRightAfterHello(t *testing.T) {
 	t.Parallel()
 	const devices = 8
@@ -36,7 +36,7 @@ func TestLargeSendRightAfterHello(t *testing.T) {
 	}
 }
 
-// sendWithHello writes a hello and a message for Bob without waiting in between, and then waits for sent.
+// sendWithHello writes a hello and a message for Bob without waiting in between, and then waits for the "sent" frame.
 func sendWithHello(ctx context.Context, url, token, text string) error {
 	messages := []string{harness.HelloText(token, 0), harness.SendText(2, uuid.NewString(), "bob", text)}
 	conn, _, err := websocket.Dial(ctx, url, nil)

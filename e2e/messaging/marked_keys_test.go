@@ -15,7 +15,8 @@ import (
 
 const keyForOla = `"kind":"CONTROL","push":"NONE","payload":"4u4E","payloads":[{"user":"ola","device":1,"payload":"4u4C"}]`
 
-// getsKey sends a key by REST and by WebSocket. Ola must get both messages, marked with the mention *key.
+// getsKey sends Ola an encryption key twice, by REST and by WebSocket. Ola must get both messages, each with "*key" in
+// its mentions.
 func getsKey(r harness.KeyReader, from string) {
 	r.T.Helper()
 	r.Writes("", from, "ola", keyForOla)

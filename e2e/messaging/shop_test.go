@@ -65,7 +65,8 @@ func (s *shop) group(owner string, members ...string) string {
 
 func inBase64(text string) string { return base64.StdEncoding.EncodeToString([]byte(text)) }
 
-// postByBackend sends a message with further fields, given as names and values, and returns the answer.
+// postByBackend sends a message through b, requires the status want, and returns the response. The parameter fields
+// lists extra JSON fields as pairs of names and values.
 func postByBackend(b harness.Backend, want int, to, payload string, fields ...string) map[string]any {
 	b.T.Helper()
 	body := fmt.Sprintf(`{"id":%q,"to":%s,"payload":%q`, harness.NewID(), harness.ConversationText(to), inBase64(payload))
@@ -209,8 +210,8 @@ func (s *shop) purge(user string) map[string]any {
 	return s.Call(200, "GET /users/"+user+"/purge", "")
 }
 
-// purgeAmongHonest purges a spammer's messages from among other messages. One member has acked the spam, one has only
-// fetched it, and one was offline.
+// purgeAmongHonest purges a spammer's messages from a group in which they alternate with legitimate messages. One
+// member has acked the spam, a second has only fetched it, and a third was offline.
 func (s *shop) purgeAmongHonest() {
 	const honest = 150
 	author, acker, fetcher, absent, spammer := s.device("author"), s.device("acker"), s.device("fetcher"), s.device("absent"), s.device("spammer")

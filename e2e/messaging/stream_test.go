@@ -182,7 +182,7 @@ func TestStreamOfASlowReader(t *testing.T) {
 	}
 }
 
-// pipelineRequests sends by WebSocket, a window at a time.
+// pipelineRequests sends count messages by WebSocket, with at most 32 messages awaiting a response at any time.
 func pipelineRequests(s *harness.Server, t *testing.T, token, to string, count, size int) {
 	conn, _, err := websocket.Dial(t.Context(), s.WS(), nil)
 	if err != nil {

@@ -44,8 +44,8 @@ func TestOlderSDKEncrypts(t *testing.T) {
 	}
 	everywhere("first")
 
-	// The deletion of a group message uses a separate field. The sender is stopped while the reader decrypts, so that
-	// no repair can hide a failure.
+	// Both SDK versions must decrypt the deletion of a group message. The sender is stopped while the reader decrypts,
+	// so that the sender cannot hide a decryption failure by resending the message.
 	for _, pair := range [][2]*harness.Talker{{olga, nina}, {nina, olga}} {
 		d, reader := pair[0], pair[1]
 		reader.Stop()
@@ -62,7 +62,8 @@ func TestOlderSDKEncrypts(t *testing.T) {
 		everywhere("after-a-restart-of-" + d.User)
 	}
 
-	// A restored device has lost steps of the ratchet, so it must ask its peer to resend the next message.
+	// A device that is restored from a backup has an outdated ratchet state, so it must ask its peer to resend the next
+	// message.
 	for _, pair := range [][2]*harness.Talker{{olga, nina}, {nina, olga}} {
 		d, other := pair[0], pair[1]
 		restore := d.BackUp()
@@ -75,7 +76,7 @@ func TestOlderSDKEncrypts(t *testing.T) {
 		everywhere("after-a-restore-of-" + d.User)
 	}
 
-	// Each SDK version adds a member who runs the other version.
+	// Olga and Nina each add a member who runs the other SDK version.
 	olga.Do("add", group, "nick")
 	nina.Do("add", group, "otto")
 	members = []*harness.Talker{nina, olga, otto, nick}

@@ -10,8 +10,9 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/harness"
 )
 
-// The outdated SDK can still read, but each of its sends fails with "update the app", with or without operator rules.
-// An updated app can send at once from the same store, before it has replaced its keys.
+// The outdated SDK can still read, but each of its sends fails with "update the app", whether or not the operator has
+// set rules. After an update, the app can send immediately with its existing store, even before it has replaced its
+// keys.
 func TestOutdatedSDKIsRefused(t *testing.T) {
 	t.Parallel()
 	outdated, current := harness.OutdatedSDK.Program(t, "talker"), harness.CurrentProgram(t, "talker")

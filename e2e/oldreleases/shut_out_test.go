@@ -11,8 +11,8 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/harness"
 )
 
-// Release 0.3 does not record each node's key. Once upgraded, its cluster refuses a removed data node, even one that
-// was removed before the upgrade.
+// Release 0.3 does not record each node's key. After an upgrade from 0.3, the cluster must still refuse a removed data
+// node, even if the node was removed before the upgrade.
 func TestUpgradedClusterShutsOutARemovedDataNode(t *testing.T) {
 	t.Parallel()
 	old := harness.Running(harness.Release("0.3").Server(t))

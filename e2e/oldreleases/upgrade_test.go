@@ -72,7 +72,7 @@ func TestUpgradedNodeWaitsForOlderOnes(t *testing.T) {
 	})
 }
 
-// Release 0.8 runs at the same feature level as an upgraded node, which must still refuse to work with it.
+// An upgraded node must refuse peers that run release 0.8, even though both run at the same feature level.
 func TestUpgradedNodeRefusesRelease08(t *testing.T) {
 	t.Parallel()
 	old := harness.Running(harness.Release("0.8").Server(t))

@@ -11,7 +11,8 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/harness"
 )
 
-// kept tests the messages that outlast a membership: what the backend, authors, readers and moderators can get of them.
+// kept tests the messages that remain after their author has left a group. It checks what the backend, the authors,
+// other readers and moderators can still retrieve.
 func (w *walk) kept(t *testing.T) {
 	defer func(was *harness.Server) { w.Server = was }(w.Server)
 	for _, history := range []string{"forever", "off"} {
@@ -50,8 +51,8 @@ func (r ruled) exported(user string, want ...string) {
 	}
 }
 
-// leave removes the user from the group, and waits until the user's own actor has the removal. Call it at most once per
-// user.
+// leave removes the user from the group, and waits until the removal event is in the user's mailbox. Call leave at most
+// once per user.
 func (r ruled) leave(user, group string) {
 	r.T.Helper()
 	r.May(user, "DELETE "+group+"/members/"+user, "")
@@ -136,8 +137,8 @@ func (r ruled) quotes() {
 		body := fmt.Sprintf(`{"user":"eve","conversation":%q,"messages":[{"id":%q,"payload":"aGk="},{"id":%[2]q,"payload":"ZGll"},{"id":%q}]}`, conversation, id, harness.NewID())
 		report := r.May("ann", "POST /reports", body)
 
-		// After the message is deleted, the report still shows whether its quotes matched, and a retry of the report
-		// still succeeds.
+		// After the message is deleted, the report still shows whether the quoted payloads matched the server's copy. A
+		// retry of the report also still succeeds.
 		r.May("eve", "DELETE /conversations/"+strings.TrimPrefix(to, "/groups/")+"/messages/"+id, "")
 		r.has(r.May("ann", "POST /reports", body), fmt.Sprint(report))
 		r.has(r.May("backend", "GET /server/reports?limit=1", ""), "matches:true payload:aGk=] map[id:"+id+" kind:TEXT matches:false")

@@ -64,5 +64,5 @@ func (b Backend) Send(want int, from, to, text string) map[string]any {
 	return b.Call(want, "POST /messages", body, "Idempotency-Key: "+text)
 }
 
-// DirectMessages stands for the direct messages wherever a GroupDevice takes a group id.
+// DirectMessages selects the direct messages when it is passed as the group id to a method of GroupDevice.
 const DirectMessages = ""

@@ -14,7 +14,7 @@ import (
 	"testing"
 )
 
-// programsDir holds the programs that this process has built, until Main removes it.
+// programsDir is the directory for the programs that this process builds. Main removes the directory after the tests.
 var programsDir = filepath.Join(os.TempDir(), fmt.Sprint("rookery-e2e-", os.Getpid()))
 
 // root is the nearest folder with a go.mod, from the test's own folder upward.

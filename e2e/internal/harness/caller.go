@@ -21,14 +21,14 @@ func (c *Caller) CreateGroup(t *testing.T, token, body string) string {
 	return id
 }
 
-// Caller makes REST calls with any token. Its witness checks each exchange against docs/openapi.yaml.
+// Caller makes REST calls with any token. Its Witness checks each request and response against docs/openapi.yaml.
 type Caller struct {
 	T       *testing.T
 	Witness *openapitest.Witness
 	Server  *Server
 }
 
-// NewCaller returns a caller of s with a dedicated witness.
+// NewCaller returns a Caller for the server s, with its own Witness.
 func NewCaller(t *testing.T, s *Server) *Caller {
 	t.Helper()
 	return &Caller{T: t, Witness: NewWitness(t), Server: s}

@@ -25,7 +25,8 @@ type ChannelReader struct {
 	log   []string // "2 hi" for a post, and "subscribed", "removed", "deleted" or an error's code
 }
 
-// FollowChannel reads from the first server, and from the next whenever a connection breaks.
+// FollowChannel subscribes to a channel on the first server. Whenever the connection breaks, the reader connects to the
+// next server, or to the last server again if no other is left.
 func FollowChannel(t *testing.T, token, group string, servers ...*Server) *ChannelReader {
 	t.Helper()
 	r := &ChannelReader{T: t, Token: token, Group: group}

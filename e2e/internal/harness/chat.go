@@ -95,7 +95,7 @@ func NewScriptedChat(t *testing.T, s *Server, user string) ScriptedChat {
 	return ScriptedChat{t, s, user, filepath.Join(t.TempDir(), "state")}
 }
 
-// Run pipes the input through the chat, which must exit with the code and print each wanted text once.
+// Run starts the chat and pipes input to it. The chat must exit with the given code, and print each text in want exactly once.
 func (c ScriptedChat) Run(input string, code int, want ...string) string {
 	c.t.Helper()
 	out, errs, got := ChatLines(c.t, c.s, c.State, c.User, "correct horse", input, "--register")

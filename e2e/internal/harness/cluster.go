@@ -21,7 +21,7 @@ type Cluster struct {
 	Seeds []string              // gossip addresses
 	Begin func(*exec.Cmd) error // if set, starts the next node that is added
 
-	DefaultRegistration bool // see Server
+	DefaultRegistration bool // see Server.DefaultRegistration
 }
 
 // StartCluster starts n nodes and waits until each shard has three replicas.
@@ -53,8 +53,8 @@ func (c *Cluster) Add(more ...string) *Server {
 	return s
 }
 
-// AwaitReplicated waits until a running node reports that every shard is fully replicated. A join copies dozens of shards, so the
-// timeout restarts whenever another shard is in place.
+// AwaitReplicated waits until a running node reports that every shard is fully replicated. A joining node copies dozens
+// of shards, so the timeout restarts whenever one more shard has its wanted replicas.
 func (c *Cluster) AwaitReplicated() time.Duration {
 	c.T.Helper()
 	began := time.Now()
@@ -113,7 +113,7 @@ func WithFolderOf(t *testing.T, removed, seed, victim *Server) *Server {
 	return s
 }
 
-// ExpectShutOut starts a node from WithFolderOf, which the members must refuse.
+// ExpectShutOut starts a node that WithFolderOf has prepared, and checks that the cluster refuses to admit the node.
 func (s *Server) ExpectShutOut() {
 	s.T.Helper()
 	// The stored view has the victim's address. With that view, the node would detect that it is a clone, and stop by

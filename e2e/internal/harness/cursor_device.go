@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// ExpectWaiting restores a backup, and looks for a message in a device's mailbox.
+// ExpectWaiting restores a backup, and waits until the mailbox of the token's device contains the message with the given id.
 func ExpectWaiting(t *testing.T, token, id string, from ...string) {
 	t.Helper()
 	data := t.TempDir()
@@ -35,7 +35,8 @@ func SendToBob(s *Server, tokens map[string]string) (token, id string) {
 	return tokens["bob/1"], id
 }
 
-// CursorDevice keeps only its cursor across servers, as the protocol requires. It does not deduplicate direct messages.
+// CursorDevice is a device that resumes from its mailbox cursor alone when it moves to another server, as the protocol
+// requires. It does not deduplicate direct messages.
 type CursorDevice struct{ *GroupDevice }
 
 // MoveTo connects with the device's cursor, and waits for the backlog.

@@ -8,7 +8,7 @@
 //   - [S3Server], [Issuer] and [EventReceiver] are the services around a node.
 //   - [Eventually] waits for a condition.
 //
-// Several subjects run at once, each in its own process. So take ports from [FreeAddress], and put the
-// process id into any other name that the whole machine shares. Code that only one subject uses belongs
-// in that subject.
+// Each e2e test package runs in its own process, and several run at once. So take ports from [FreeAddress], and include
+// the process id in any other name that must be unique on the machine. Code that only one test package uses belongs in
+// that package.
 package harness

@@ -48,7 +48,8 @@ func (f *FaultDisk) Repair() {
 	f.SetCapacity(0)
 }
 
-// FileKind returns a pattern for a file's extension, or its path if it has none.
+// FileKind returns a pattern for the file's extension, such as "*.log". For a file without an extension, it returns the
+// path within the data directory.
 func FileKind(f faultfs.File) string {
 	name := f.Path[len(f.Path)-1]
 	if end := path.Ext(name); end != "" {
@@ -111,7 +112,8 @@ func (f *FaultDisk) Cut(keep faultfs.Keep) {
 	f.Remount()
 }
 
-// NewFaultDisk mounts a disk. It is unmounted after the cleanup of any server that is made later.
+// NewFaultDisk mounts a disk. Create the disk before any server that uses it, so that the test's cleanup stops the
+// server before it unmounts the disk.
 func NewFaultDisk(t *testing.T, seed uint64) *FaultDisk {
 	t.Helper()
 	f := &FaultDisk{Disk: faultfs.New(seed), t: t, Dir: t.TempDir()}

@@ -51,7 +51,7 @@ func (d *GroupDevice) ExpectKept(peer string, want ...string) {
 	})
 }
 
-// AwaitSend waits until a message to bob gets an answer with this text.
+// AwaitSend sends messages to bob until a response contains the text want.
 func (s *Server) AwaitSend(token, want string) {
 	s.T.Helper()
 	Eventually(s.T, "a send gets "+want, func() error {

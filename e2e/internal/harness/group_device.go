@@ -16,7 +16,7 @@ import (
 	"github.com/coder/websocket"
 )
 
-// GroupDevice is a device that a test of groups drives by hand. It acks only when told to.
+// GroupDevice is a device that a group test controls step by step. It acks only when the test asks it to.
 type GroupDevice struct {
 	T      *testing.T
 	server *Server
@@ -30,14 +30,15 @@ type GroupDevice struct {
 	Seq     uint64              // the highest received
 }
 
-// GroupDevice returns the device that has the token. It does not receive yet.
+// GroupDevice returns a GroupDevice for the token. The device receives nothing until the test calls a method such as
+// ByWebSocket.
 func (s *Server) GroupDevice(t *testing.T, token string) *GroupDevice {
 	c := s.Client(token)
 	c.Base = s.URL("")
 	return &GroupDevice{T: t, server: s, REST: c, Entries: map[string][]string{}}
 }
 
-// Listen runs receive until the test ends or the connection breaks.
+// Listen calls the function receive in a goroutine, which runs until the test ends or the connection breaks.
 func (d *GroupDevice) Listen(receive func(context.Context) error) {
 	var running sync.WaitGroup
 	running.Go(func() { d.T.Logf("stopped listening: %v", receive(d.T.Context())) })
@@ -201,7 +202,7 @@ func (d *GroupDevice) Await(format string, args ...any) {
 	})
 }
 
-// Told returns the notices so far.
+// Told returns the notices that the device has received so far.
 func (d *GroupDevice) Told() []string {
 	d.Mu.Lock()
 	defer d.Mu.Unlock()
@@ -216,7 +217,7 @@ func (d *GroupDevice) Write(format string, args ...any) {
 	}
 }
 
-// Read marks a group as read up to an order.
+// Read marks a group's messages as read, up to the given order number.
 func (d *GroupDevice) Read(group string, order uint64) {
 	d.T.Helper()
 	d.Write(`{"read":{"conversation":{"group":%q},"order":"%d"}}`, group, order)
@@ -273,7 +274,7 @@ func (d *GroupDevice) Say(group, text string) {
 	d.Do("POST /v1/messages", GroupMessage(group, text), nil)
 }
 
-// Log returns what the device can read of a group's log, in pages of two.
+// Log returns the entries of a group's log that the device can read. It requests two entries per page.
 func (d *GroupDevice) Log(group string) (got []string) {
 	d.T.Helper()
 	for page := (MessagePage{}); !page.End; {

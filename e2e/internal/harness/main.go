@@ -11,10 +11,11 @@ import (
 	"testing"
 )
 
-// Torture selects the long runs. Main hides ROOKERY_TORTURE from nodes, because release 0.1 refuses that variable.
+// Torture reports whether ROOKERY_TORTURE=1 has enabled the long test runs. Main removes that variable from the
+// environment of the nodes, because release 0.1 rejects it.
 var Torture = os.Getenv("ROOKERY_TORTURE") == "1"
 
-// Main builds the binary and runs a subject's tests. Every subject calls it from TestMain.
+// Main builds the binary and runs the tests of one package. Every e2e test package calls Main from TestMain.
 func Main(m *testing.M) {
 	flag.Parse()
 	if testing.Short() {
@@ -33,13 +34,14 @@ func Main(m *testing.M) {
 	m.Run()
 }
 
-// disableResultCache prevents `go test` from reporting "(cached)", because go test cannot know that the tests depend on the
-// server's source. Go caches a result only if the test binary has logged which files it read.
+// disableResultCache prevents `go test` from reporting "(cached)", because go test cannot know that the tests depend on
+// the server's source. It turns off the log of the files that the test binary reads. Without that log, Go caches no
+// result.
 func disableResultCache() error { return flag.Set("test.testlogfile", "") }
 
-// prepareNodes sets the environment that nodes inherit. Nodes get one event loop on any machine, unless a test or
-// ROOKERY_LOOPS asks for more. Many tests read log/ and store/, which assumes one loop, and old releases have no
-// setting for loops.
+// prepareNodes sets the environment that nodes inherit. GOMAXPROCS=2 gives a node one event loop on any machine, unless
+// a test or ROOKERY_LOOPS asks for more. Many tests need a single loop, because they read log/ and store/ directly. The
+// loops setting cannot be used instead, because old releases do not have it.
 func prepareNodes() error {
 	return errors.Join(os.Setenv("GOMAXPROCS", "2"), os.Unsetenv("ROOKERY_TORTURE"))
 }

@@ -20,7 +20,7 @@ import (
 	"time"
 )
 
-// MultipartForm encodes fields in order. The field "file" is a file.
+// MultipartForm encodes pairs of field names and values, in order. The field named "file" is encoded as a file upload.
 func MultipartForm(fields ...string) (contentType, body string) {
 	var b strings.Builder
 	w := multipart.NewWriter(&b)
@@ -90,7 +90,7 @@ func (c MediaClient) Exchange(status int, method, path, body string, headers ...
 	return response.Header, data
 }
 
-// Decode is Exchange for a response in JSON.
+// Decode calls Exchange, and decodes the JSON body of the response.
 func (c MediaClient) Decode(status int, method, path, body string, into any, headers ...string) {
 	c.T.Helper()
 	_, data := c.Exchange(status, method, path, body, headers...)
@@ -99,7 +99,7 @@ func (c MediaClient) Decode(status int, method, path, body string, into any, hea
 	}
 }
 
-// Refused makes a request whose problem must have the status, and a detail with the text.
+// Refused makes a request that must fail with the given status. The Detail of the returned Problem must contain detail.
 func (c MediaClient) Refused(status int, detail, method, path, body string, headers ...string) {
 	c.T.Helper()
 	var p Problem
@@ -115,7 +115,7 @@ func (c MediaClient) Upload(query, contentType string, data []byte) (u Uploaded)
 	return u
 }
 
-// Download returns an error unless the id gives exactly these bytes.
+// Download fetches the file with the media id, and returns an error unless its content equals want.
 func (c MediaClient) Download(id string, want []byte) error {
 	response, err := c.Request(c.T.Context(), "GET", "/v1/media/"+id, "")
 	if err != nil {
@@ -132,7 +132,7 @@ func (c MediaClient) Download(id string, want []byte) error {
 	return nil
 }
 
-// Expect fails the test unless the id gives exactly these bytes.
+// Expect downloads the file with the media id, and fails the test unless its content equals want.
 func (c MediaClient) Expect(id string, want []byte) {
 	c.T.Helper()
 	if err := c.Download(id, want); err != nil {
@@ -147,7 +147,8 @@ func RandomFile(seed byte, size int) []byte {
 	return data
 }
 
-// MediaFiles lists the files in a node's media folder, unfinished ones included, but no marker or lease.
+// MediaFiles lists the files in a node's media folder, including unfinished uploads. It omits the server's marker and
+// lease files, whose paths contain "/.rookery-".
 func (s *Server) MediaFiles() (paths []string) {
 	_ = filepath.WalkDir(filepath.Join(s.Args[slices.Index(s.Args, "--data")+1], "media"), func(path string, entry fs.DirEntry, err error) error {
 		if err == nil && !entry.IsDir() && !strings.Contains(path, "/.rookery-") {

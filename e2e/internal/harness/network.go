@@ -122,7 +122,7 @@ func (w *Network) Cut(a, b int) {
 	w.Mute(b, a)
 }
 
-// Heal ends every cut.
+// Heal removes all network partitions.
 func (w *Network) Heal() {
 	w.T.Helper()
 	for rule := range w.cuts {

@@ -14,10 +14,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Impairment is what happens to the packets of one host.
+// Impairment is the delay and loss that are applied to the packets of one host.
 type Impairment struct {
 	RoundTrip       time.Duration // added to the round-trip time of each of the host's links
-	LossIn, LossOut int           // percentage of the packets to the host, and from the host
+	LossIn, LossOut int           // percentage of packets lost on the way to the host, and from the host
 }
 
 // MoveAway delays all packets to and from one host.
@@ -26,8 +26,8 @@ func (w *Network) MoveAway(host int, roundTrip time.Duration) {
 	w.Divert(host)(Impairment{RoundTrip: roundTrip})
 }
 
-// Divert passes the packets to and from one host through this process, because not every kernel has
-// netem. The returned function sets what happens to them from then on.
+// Divert routes the packets to and from one host through this process, which can delay or drop them. It does not use
+// netem, which some kernels lack. The returned function sets the Impairment for all later packets.
 func (w *Network) Divert(host int) (impair func(Impairment)) {
 	w.T.Helper()
 	name, table := fmt.Sprintf("far%d", host), fmt.Sprint(100+host)
@@ -73,7 +73,7 @@ func openTUN(name string) (*os.File, error) {
 
 // returnPackets writes each packet back after a delay, or drops it, until the device is closed.
 func returnPackets(device *os.File, host netip.Addr, current *atomic.Pointer[Impairment]) {
-	const sourceAt = 12 // in an IPv4 header
+	const sourceAt = 12 // offset of the source address in an IPv4 header
 	random := rand.New(rand.NewPCG(1, 2))
 	type packet struct {
 		data []byte

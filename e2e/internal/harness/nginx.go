@@ -12,8 +12,9 @@ import (
 	"testing"
 )
 
-// StartNginx runs nginx at an address, in front of a server, with the first configuration on a page of the docs. It
-// replaces only addresses and file names, and omits the directives given as the last arguments.
+// StartNginx runs nginx at the address, as a reverse proxy for s. It uses the first nginx configuration on the given
+// page of the docs, with only the addresses and file names replaced. The directives listed in the last arguments are
+// removed.
 func StartNginx(t *testing.T, s *Server, page, address string, without ...string) {
 	t.Helper()
 	program, _ := exec.LookPath("nginx")

@@ -21,7 +21,7 @@ var loadSpec = sync.OnceValues(func() (*openapitest.Spec, error) {
 	return openapitest.Load(context.Background(), Path("docs/openapi.yaml"))
 })
 
-// NewWitness returns a witness that fails the test for every exchange that departs from docs/openapi.yaml.
+// NewWitness returns a Witness that fails the test for every request or response that does not conform to docs/openapi.yaml.
 func NewWitness(t *testing.T) *openapitest.Witness {
 	t.Helper()
 	spec, err := loadSpec()

@@ -60,8 +60,9 @@ func (p *Probe) read(ctx context.Context) ([]Frame, error) {
 	return ParseFrames(string(data))
 }
 
-// RefusedUntilClosed sends one message after each response, at most ten per second, until the node closes the connection. No
-// message may be accepted. It returns how long the first response took, and how the connection was closed.
+// RefusedUntilClosed sends messages one at a time, at most ten per second, until the node closes the connection. The
+// test fails if the node accepts any message. The results are the latency of the first response and the WebSocket close
+// code.
 func (p *Probe) RefusedUntilClosed(ctx context.Context) (first time.Duration, code websocket.StatusCode) {
 	p.t.Helper()
 	pace := time.NewTicker(100 * time.Millisecond)

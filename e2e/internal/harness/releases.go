@@ -90,7 +90,7 @@ func buildProgram(t *testing.T, module, name, output string) string {
 	return program
 }
 
-// Running returns a Server.Begin that starts program in place of the current binary.
+// Running returns a function for the field Server.Begin. The function starts program in place of the current binary.
 func Running(program string) func(*exec.Cmd) error {
 	return func(cmd *exec.Cmd) error {
 		cmd.Path = program
@@ -102,5 +102,5 @@ func Running(program string) func(*exec.Cmd) error {
 // none.
 const OutdatedSDK Release = "0.2"
 
-// OldestEncrypting has the oldest SDK whose encrypted sends the server accepts.
+// OldestEncrypting is the oldest release whose SDK sends encrypted messages that the current server accepts.
 const OldestEncrypting Release = "0.3"

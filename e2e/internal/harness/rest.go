@@ -77,7 +77,7 @@ func (e Event) Frame() (Frame, error) {
 	return list[0], nil
 }
 
-// Closing is the data of the last event.
+// Closing is the data of the close event, which ends a stream.
 type Closing struct {
 	Code   int    `json:"code"`
 	Reason string `json:"reason"`

@@ -45,7 +45,7 @@ func StartS3In(t *testing.T, region string) *S3Server {
 	return s
 }
 
-// Start starts the process, also again after Kill.
+// Start starts the S3 server's process. It can be called again after Kill.
 func (s *S3Server) Start() {
 	s.t.Helper()
 	program := Make(s.t, "s3-server")
@@ -87,7 +87,7 @@ func (s *S3Server) Put(key string, data []byte) {
 	}
 }
 
-// AwaitObjects waits until the bucket has this many objects besides the leases, and returns their keys.
+// AwaitObjects waits until the bucket has exactly want objects, not counting leases, and returns the keys of the objects.
 func (s *S3Server) AwaitObjects(want int) (keys []string) {
 	s.t.Helper()
 	Eventually(s.t, fmt.Sprintf("the bucket has %d objects", want), func() error {

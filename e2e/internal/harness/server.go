@@ -31,8 +31,8 @@ type Server struct {
 	Process *exec.Cmd
 	Ended   chan struct{} // closed when process has ended
 
-	// DefaultRegistration omits `--registration open`. By default the server starts with that flag, unless its own flags set
-	// another mode.
+	// DefaultRegistration leaves the server's registration mode at its default. If it is false, Start passes
+	// `--registration=open`, which a flag in Args or Extra can override.
 	DefaultRegistration bool
 }
 
@@ -58,7 +58,7 @@ func NewServerIn(t *testing.T, data string, more ...string) *Server {
 			s.expectNoReadsOnLoops()
 			s.Kill()
 		}
-		// A node survives an actor's fault, so all other checks could miss the fault.
+		// A node keeps running after it quarantines a faulty actor, so the test's other checks could miss the fault.
 		if _, line, found := strings.Cut(s.Logged(), "quarantined an actor"); found && !strings.Contains(t.Name(), "Quarantine") {
 			t.Errorf("the node has quarantined an actor: %.2000s", line)
 		}
@@ -90,7 +90,7 @@ func (s *Server) Start() {
 	s.T.Helper()
 	args := slices.Concat(s.Args, s.Extra)
 	if !s.DefaultRegistration {
-		args = slices.Insert(args, 1, "--registration=open") // a later flag replaces it
+		args = slices.Insert(args, 1, "--registration=open") // a later --registration flag overrides this default
 	}
 	fmt.Fprintf(s.Log, "\n==== start %s\n", strings.Join(args, " "))
 	cmd := exec.Command(Binary(), args...)

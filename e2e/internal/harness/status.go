@@ -128,7 +128,7 @@ func (s *Server) AwaitLinks(n float64) {
 	})
 }
 
-// AwaitListed waits until s offers the other node to clients, or until it does not.
+// AwaitListed waits until GET /v1/nodes on s includes the other node, or omits that node if listed is false.
 func (s *Server) AwaitListed(token string, other *Server, listed bool) {
 	s.T.Helper()
 	Eventually(s.T, "/v1/nodes is up to date", func() error {

@@ -18,7 +18,7 @@ type Stream struct {
 	Stop   context.CancelFunc
 }
 
-// Stream opens a stream of events. If after is not empty, the stream resumes there.
+// Stream opens a stream of server-sent events. If after is not empty, the stream resumes after that position.
 func (s *Server) Stream(token, after string) *Stream {
 	ctx, cancel := context.WithCancel(s.T.Context())
 	st := &Stream{t: s.T, Events: make(chan Event, 64), end: make(chan error, 1), Stop: cancel}

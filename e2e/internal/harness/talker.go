@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-// Talker is one device that testdata/talker runs.
+// Talker is one device, run by the program in testdata/talker.
 type Talker struct {
 	T                    *testing.T
 	s                    *Server
@@ -25,7 +25,7 @@ type Talker struct {
 	results, Messages    chan string
 }
 
-// NewTalker starts a program from Release.Program or CurrentProgram as a device of the user.
+// NewTalker starts program as a device of the user. The program is a path returned by Release.Program or CurrentProgram.
 func NewTalker(t *testing.T, s *Server, user, program string) *Talker {
 	t.Helper()
 	d := &Talker{

@@ -21,7 +21,7 @@ type Terminals struct {
 	env    []string
 }
 
-// StartTmux starts a tmux server. It exits with the test, and its panes get SIGHUP.
+// StartTmux starts a tmux server. The server exits when the test ends, and its panes then get SIGHUP.
 func StartTmux(t *testing.T) *Terminals {
 	t.Helper()
 	if _, err := exec.LookPath("tmux"); err != nil {
@@ -146,7 +146,7 @@ func (p *Pane) Screen() string {
 	return strings.TrimRight(strings.Join(rows, "\n"), "\n") + "\n"
 }
 
-// Shows waits until the screen matches all of these.
+// Shows waits until the screen matches all of the regular expressions.
 func (p *Pane) Shows(patterns ...string) {
 	p.t.Helper()
 	var compiled []*regexp.Regexp

@@ -39,7 +39,7 @@ func (c MediaClient) CreateUpload(length int, headers ...string) string {
 	return header.Get("Location")
 }
 
-// AppendAt sends a part, and returns the media id if the response has one.
+// AppendAt sends a part of a resumable upload at the offset, and returns the media id if the response has one.
 func (c MediaClient) AppendAt(path string, offset int, part []byte) string {
 	c.T.Helper()
 	header, _ := c.Exchange(204, "PATCH", path, string(part), TusAt(offset)...)

@@ -22,7 +22,8 @@ func (s *Server) CreateUser(user string) (token string) {
 	return token
 }
 
-// LookupBody returns the body of a lookup of some users, and of a range of numbered names.
+// LookupBody returns the body of a user lookup. The body lists the users in more, and one generated name for each
+// number in the range [from, to).
 func LookupBody(from, to int, more ...string) string {
 	for i := from; i < to; i++ {
 		more = append(more, fmt.Sprintf("%064d", i))
@@ -121,7 +122,7 @@ func PostJSON(t *testing.T, s *Server, path, token string, body, answer any) {
 	}
 }
 
-// LinkDevice links another device and gives its token.
+// LinkDevice links another device of the user, and returns the device's token.
 func LinkDevice(t *testing.T, s *Server, user, password string) string {
 	t.Helper()
 	var made struct{ Token string }

@@ -41,7 +41,7 @@ var gettime = []byte{
 	0x90, 0x90, // offset follows, 8 bytes
 }
 
-// Start begins a process that has this clock.
+// Start starts the command, and patches its process to read the time from this clock.
 func (w *WallClock) Start(cmd *exec.Cmd) error {
 	runtime.LockOSThread() // a process is traced by a thread
 	defer runtime.UnlockOSThread()
@@ -103,7 +103,7 @@ func (w *WallClock) seconds() []byte {
 	return endian.LittleEndian.AppendUint64(nil, uint64(w.Offset/time.Second))
 }
 
-// Set moves the clock to an offset from the machine's. The offset survives restarts.
+// Set sets the offset between this clock and the machine's clock. The offset still applies after the process is restarted.
 func (w *WallClock) Set(offset time.Duration) {
 	w.T.Helper()
 	w.Offset = offset

@@ -20,7 +20,7 @@ import (
 // eventSecret signs the webhook requests of the tests.
 const eventSecret = "whsec_c2VjcmV0IGZvciB0aGUgZXZlbnRzIG9mIGEgdGVzdA=="
 
-// EventReceiver is a webhook-url that accepts a limited number of requests, and refuses the rest.
+// EventReceiver is a webhook endpoint that accepts a limited number of requests, and refuses the rest.
 type EventReceiver struct {
 	t     *testing.T
 	Flags []string
@@ -37,7 +37,7 @@ type EventRequest struct {
 	taken   bool
 }
 
-// NewEventReceiver starts a receiver that takes budget requests.
+// NewEventReceiver starts a receiver that accepts at most budget requests.
 func NewEventReceiver(t *testing.T, budget int) *EventReceiver {
 	r := &EventReceiver{t: t, budget: budget}
 	server := httptest.NewServer(r)
@@ -46,7 +46,7 @@ func NewEventReceiver(t *testing.T, budget int) *EventReceiver {
 	return r
 }
 
-// EventSecretFile writes EventSecret to a file, and returns the path.
+// EventSecretFile writes eventSecret to a file, and returns the path.
 func EventSecretFile(t *testing.T) string {
 	secret := filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(secret, []byte(eventSecret+"\n"), 0o600); err != nil {
@@ -78,7 +78,7 @@ func (r *EventReceiver) ServeHTTP(w http.ResponseWriter, request *http.Request) 
 	r.requests = append(r.requests, got)
 }
 
-// Allow sets how many more requests the receiver takes.
+// Allow sets how many more requests the receiver accepts.
 func (r *EventReceiver) Allow(n int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -108,7 +108,7 @@ func (r *EventReceiver) Events() (bodies []string) {
 	return bodies
 }
 
-// AwaitEvents waits until the receiver has taken at least n events.
+// AwaitEvents waits until the receiver has accepted at least n events.
 func (r *EventReceiver) AwaitEvents(n int) {
 	r.t.Helper()
 	Eventually(r.t, fmt.Sprintf("the receiver has %d events", n), func() error {
@@ -119,7 +119,7 @@ func (r *EventReceiver) AwaitEvents(n int) {
 	})
 }
 
-// Verify has npm's standardwebhooks check the signature of every request.
+// Verify checks the signature of every request with the npm package standardwebhooks.
 func (r *EventReceiver) Verify() {
 	r.t.Helper()
 	requests := r.Recorded()

@@ -103,7 +103,7 @@ func (l *Listener) Tell(to *Listener, user string) *ReceiptFrame {
 	return l.Expect("receipt").Receipt
 }
 
-// SendTwoToEach sends two messages to each recipient at once, and checks the order numbers that they get.
+// SendTwoToEach sends two messages to each recipient in one write, and checks the order numbers that the server assigns.
 func SendTwoToEach(ctx context.Context, conn *websocket.Conn, recipients []string, order uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, WaitTimeout)
 	defer cancel()

@@ -12,7 +12,7 @@ import (
 	"github.com/rookery-im/rookery/e2e/history"
 )
 
-// Frame is what the server sends, in JSON, as docs/protocol.md has it.
+// Frame is one JSON frame from the server, as described in docs/protocol.md.
 type Frame struct {
 	Ref        uint32           `json:"ref"`
 	Welcome    *WelcomeFrame    `json:"welcome"`
@@ -47,7 +47,7 @@ type Frame struct {
 		ReconnectAfterMs uint32 `json:"reconnectAfterMs"`
 	} `json:"goAway"`
 
-	Text string `json:"-"` // the frame as it came
+	Text string `json:"-"` // the raw JSON of the frame
 }
 
 // Conversation names a user or a group.
@@ -56,7 +56,7 @@ type Conversation struct {
 	Group string `json:"group"`
 }
 
-// Peer is the user or the group.
+// Peer returns the id of the conversation's user or group.
 func (c Conversation) Peer() string { return cmp.Or(c.User, c.Group) }
 
 // DeviceID names one device of a user.
@@ -98,7 +98,7 @@ type DeliverFrame struct {
 	Payload      []byte       `json:"payload"`
 }
 
-// ReceiptFrame says how far a user has received and read.
+// ReceiptFrame reports up to which message a user has received and read a conversation.
 type ReceiptFrame struct {
 	Seq           uint64          `json:"seq,string"`
 	Conversation  Conversation    `json:"conversation"`

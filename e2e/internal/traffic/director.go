@@ -23,9 +23,11 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/harness"
 )
 
-// Director kills and restarts the server under the phones.
+// Director runs simulated clients, called phones, while a test kills and restarts the server. It checks what the phones
+// observe.
 type Director struct {
-	// OnlyCrashes means that every leader fails together with its connections.
+	// OnlyCrashes declares that no client connection outlives a leader in this test. If it is false, the checker allows
+	// a first send to be answered as a duplicate, because a gateway may have repeated the send.
 	OnlyCrashes bool
 
 	T       *testing.T
@@ -42,7 +44,7 @@ type Director struct {
 	uploader *uploader // nil without media
 	claimers []*claimer
 
-	Checkpoints int // runs of the server that were seen to write a checkpoint
+	Checkpoints int // number of server runs in which the test observed a checkpoint
 
 	Count Counters
 	told  atomic.Int64
@@ -96,8 +98,7 @@ func (d *Director) CastListeners() {
 	}
 }
 
-// problem fails the test because a phone has seen something that it never should. Only the first 12 problems are
-// logged.
+// problem fails the test because a phone has received something invalid. Only the first 12 problems are logged.
 func (d *Director) problem(format string, args ...any) {
 	if n := d.told.Add(1); n <= 12 {
 		d.T.Errorf(format, args...)
@@ -159,8 +160,9 @@ func (d *Director) Await(what string, counter *atomic.Int64, n int64) {
 	})
 }
 
-// Settle waits until nothing is missing, for as long as there is progress. On a busy machine, a listener takes a long time to
-// catch up with its unacked entries.
+// Settle tells the clients to finish, and waits until they are idle and every message is delivered. It gives up after
+// WaitTimeout without a new event, or after ten times WaitTimeout in total. The long limit is for busy machines, where
+// a device without a WebSocket is slow to catch up with its unacked entries.
 func (d *Director) Settle() {
 	d.T.Helper()
 	for _, p := range d.Phones {
@@ -181,8 +183,8 @@ func (d *Director) Settle() {
 	look := time.NewTicker(300 * time.Millisecond)
 	defer look.Stop()
 	events := 0
-	// A phone at rest sends nothing until it receives something, and receiving ends its rest. So if all phones are at
-	// rest both before and after the check, a history that was complete stays complete.
+	// A phone at rest is idle: it sends nothing until it receives something, and then it is no longer at rest. So if
+	// all phones are at rest both before and after the call to missing, no new send can have made its result stale.
 	for !d.atRest() || len(d.missing()) > 0 || !d.atRest() {
 		if n := len(d.Seen.Events()); n > events {
 			events = n
@@ -204,7 +206,7 @@ func (d *Director) atRest() bool {
 		!slices.ContainsFunc(d.REST, func(p *RESTPhone) bool { return !p.rested.Load() })
 }
 
-// broken checks the new events, and returns the violations of guarantees so far.
+// broken passes the new events to the checker, and returns all guarantee violations found so far.
 func (d *Director) broken() []error {
 	if d.Judged == nil {
 		d.Judged = history.NewChecker(d.Devices)
@@ -232,7 +234,7 @@ func (d *Director) Judge(when string) {
 	d.sentence(when, d.broken())
 }
 
-// JudgeAtRest ends the test if anything is still missing after Settle.
+// JudgeAtRest ends the test if a guarantee is violated or anything is still undelivered. Call it after Settle.
 func (d *Director) JudgeAtRest() {
 	d.T.Helper()
 	d.sentence("at rest", d.missing())
@@ -265,7 +267,7 @@ func (d *Director) sentence(when string, faults []error) {
 	d.T.FailNow()
 }
 
-// CastOn has the phones connect to any of the nodes.
+// CastOn lets each phone connect to any node of the cluster.
 func (d *Director) CastOn(c *harness.Cluster) {
 	var urls []string
 	for _, s := range c.Nodes {
@@ -310,7 +312,7 @@ func (d *Director) TalkOn() {
 	d.Await("sents", &d.Count.Sents, sents+1+d.RNG.Int64N(int64(len(d.Phones))))
 }
 
-// JudgeKept checks the history of every direct chat, and the group's as its owner sees it.
+// JudgeKept checks the stored history of every direct chat. It also checks the group's history, as read by the group's owner.
 func (d *Director) JudgeKept() {
 	d.T.Helper()
 	d.Server.Set("rate-requests", "100000/100000")

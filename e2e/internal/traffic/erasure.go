@@ -19,7 +19,7 @@ import (
 // ErasuresDone is the metric that counts finished erasures.
 const ErasuresDone = `rookery_store_erasures_total{result="done"}`
 
-// Planting is a set of users whose data contains markers.
+// Planting is a set of users whose data contains marker strings, which a test can search for in the server's files.
 type Planting struct {
 	T                  *testing.T
 	phone, tablet, eve *harness.REST // phone and tablet are bob's
@@ -81,7 +81,7 @@ func (p *Planting) seqOf(c *harness.REST, marker string) string {
 	return ""
 }
 
-// Remove acks messages and deletes eve's account.
+// Remove acks MarkerAcked on both of bob's devices and markerKept only on his phone, and deletes eve's account.
 func (p *Planting) Remove() {
 	p.T.Helper()
 	p.call(p.phone, "POST", "/v1/messages/ack", fmt.Sprintf(`{"seq":%q}`, p.seqOf(p.phone, markerKept)), nil)
@@ -89,7 +89,7 @@ func (p *Planting) Remove() {
 	p.call(p.eve, "DELETE", "/v1/users/eve", fmt.Sprintf(`{"password":%q}`, harness.Password), nil)
 }
 
-// WantKept checks that the message that nobody removed is still queued.
+// WantKept checks that the message with markerKept is still queued for bob's tablet, which has not acked it.
 func (p *Planting) WantKept() {
 	p.T.Helper()
 	p.seqOf(p.tablet, markerKept)
@@ -123,7 +123,7 @@ func (p *Planting) AwaitErased(s *harness.Server) {
 	})
 }
 
-// MarkersIn names the files below dir that hold each of the markers to be erased.
+// MarkersIn maps each marker in erasedMarkers to the files below dir that contain the marker.
 func MarkersIn(dir string) (map[string][]string, error) {
 	found := map[string][]string{}
 	return found, filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {

@@ -20,7 +20,7 @@ type GroupOwner struct {
 	// immutable
 	me      history.Device
 	group   string
-	nodes   []*harness.REST // each attempt uses one of these
+	nodes   []*harness.REST // each attempt uses one of these nodes
 	others  []string
 	seen    *history.Recorder
 	problem func(format string, args ...any)
@@ -108,7 +108,7 @@ func (o *GroupOwner) pause(ctx context.Context, most int) bool {
 	}
 }
 
-// ReportGroup fails a campaign whose group had too little traffic to test anything.
+// ReportGroup logs the group's traffic. It fails the test if the group had no delivery, no receipt or no change of members.
 func (d *Director) ReportGroup() {
 	delivered, receipts := 0, 0
 	for _, e := range d.Seen.Events() {

@@ -19,7 +19,7 @@ import (
 // phones', and are so many that their hourly allowances last for a whole campaign.
 type claimer struct {
 	// immutable
-	servers []*harness.Server // each call uses one of these
+	servers []*harness.Server // each call uses one of these servers
 	owners  []history.Device
 	askers  []history.Device
 	tokens  map[string]string
@@ -34,7 +34,7 @@ type claimer struct {
 	made map[history.Device]int // one-time keys so far
 }
 
-// CastClaimers adds two claimers, so that one goes on while the other waits for a stopped node.
+// CastClaimers adds two clients that claim prekeys, so that one client can continue while the other waits for a stopped node.
 func (d *Director) CastClaimers(people func(devices int, users ...string) map[string]string, servers ...*harness.Server) {
 	var users []string
 	var devices []history.Device
@@ -111,7 +111,7 @@ func (c *claimer) attempt(ctx context.Context, node *harness.Server, as history.
 	}
 }
 
-// ReportClaims fails a campaign in which no one-time prekey was claimed.
+// ReportClaims logs the numbers of prekey uploads and claims. It fails the test if no one-time prekey was claimed.
 func (d *Director) ReportClaims() {
 	uploads, claimed := 0, 0
 	for _, e := range d.Seen.Events() {

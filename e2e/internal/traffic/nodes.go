@@ -48,7 +48,7 @@ type Everywhere struct {
 	Took   map[string][]time.Duration
 }
 
-// CastEverywhere creates enough users that almost every shard has one.
+// CastEverywhere creates so many users that almost every shard has at least one user.
 func CastEverywhere(c *harness.Cluster) *Everywhere {
 	e := &Everywhere{Took: map[string][]time.Duration{}}
 	for i := range 400 {
@@ -99,8 +99,8 @@ func (e *Everywhere) accepted(ctx context.Context, s *harness.Server) error {
 	return nil
 }
 
-// write sends the messages in the map open on one connection, and deletes each from the map when it is accepted. It
-// returns when the map is empty or the connection ends.
+// write sends messages on one connection. The parameter open maps the id of each message to its recipient, and write
+// deletes an entry when the server accepts the message. It returns when the map is empty or the connection ends.
 func (e *Everywhere) write(ctx context.Context, s *harness.Server, open map[string]string) error {
 	conn, _, err := websocket.Dial(ctx, s.WS(), &websocket.DialOptions{Subprotocols: []string{"rookery.v1.json"}})
 	if err != nil {

@@ -31,7 +31,7 @@ type Phone struct {
 	// immutable
 	Me      history.Device
 	token   string
-	URLs    []string // each connection uses one of these
+	URLs    []string // each connection uses one of these URLs
 	peers   []string
 	seen    *history.Recorder
 	count   *Counters
@@ -72,7 +72,7 @@ type outgoing struct {
 
 const window = 8 // sends that a phone leaves unanswered
 
-// More allows the phone n further messages.
+// More allows the phone to send n more messages.
 func (p *Phone) More(n int) {
 	p.budget.Add(int64(n))
 	p.wake()
@@ -91,7 +91,7 @@ func (p *Phone) wake() {
 	}
 }
 
-// Run connects, talks and connects again until the context ends.
+// Run connects, sends and receives, and reconnects whenever the connection breaks. It returns when the context ends.
 func (p *Phone) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		err := p.talk(ctx)

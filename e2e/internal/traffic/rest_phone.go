@@ -60,7 +60,7 @@ func newRestPhone(s *harness.Server, me history.Device, token string, how listen
 	}
 }
 
-// More allows the phone n further messages.
+// More allows the phone to send n more messages.
 func (p *RESTPhone) More(n int) {
 	p.budget.Add(int64(n))
 	p.wake()
@@ -78,7 +78,7 @@ func (p *RESTPhone) wake() {
 	}
 }
 
-// Run listens, talks, and listens again until the context ends.
+// Run receives and sends messages, and starts again after each error. It returns when the context ends.
 func (p *RESTPhone) Run(ctx context.Context) {
 	defer p.API.HTTP.CloseIdleConnections()
 	for ctx.Err() == nil {

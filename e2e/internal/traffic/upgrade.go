@@ -20,7 +20,7 @@ const (
 	levelOfHistory = 8
 )
 
-// RollForthAndBack upgrades the nodes of the last release one by one, rolls them back, and upgrades them again.
+// RollForthAndBack upgrades the nodes one by one from the last release, rolls them back, and upgrades them again.
 func (u *Upgrade) RollForthAndBack() {
 	old, current := harness.Running(harness.LastRelease(u.T).Server(u.T)), harness.Running(harness.Binary())
 	for _, s := range u.nodes {
@@ -63,7 +63,7 @@ type Upgrade struct {
 	encrypted *encryptedChat // nil while the cluster has no key directory
 }
 
-// StartUpgrade starts three nodes of a release, and a client for each feature that it has.
+// StartUpgrade starts three nodes of a release, and a client for each feature that the release supports.
 func StartUpgrade(t *testing.T, r harness.Release) *Upgrade {
 	c := &harness.Cluster{T: t, Begin: harness.Running(r.Server(t))}
 	for _, timeToLive := range []string{"720h", "720h", "696h"} {
@@ -105,7 +105,7 @@ func StartUpgrade(t *testing.T, r harness.Release) *Upgrade {
 			newer = harness.OldestEncrypting.Program(t, "talker")
 		}
 		u.encrypted = startEncryptedChat(c, r.Program(t, "talker"), newer)
-		if r == harness.OutdatedSDK { // the messages from that SDK are still queued for Otto
+		if r == harness.OutdatedSDK { // the messages that Olga sent with the outdated SDK are still queued for Otto
 			u.encrypted.olga.Update(newer)
 		}
 	}
