@@ -46,7 +46,7 @@ type outageBot struct {
 	seen, log notes
 	isDown    atomic.Bool
 	attempts  atomic.Int64
-	endsAfter atomic.Int64 // the number of the outage's last attempt, or 0
+	endsAfter atomic.Int64 // the handler fails for this many attempts, and then the outage ends
 }
 
 func startOutageBot(t *testing.T, store Store, rest fakeREST) *outageBot {
@@ -380,8 +380,9 @@ func TestRetryQueueInAnEncryptedChat(t *testing.T) {
 	})
 }
 
-// fullQueue returns a queue with 64 messages of 1 MiB from the given number of users. Each message is in a separate group, and
-// has just failed for the first time. hasRoom reports whether the queue stores another user's message.
+// fullQueue returns a queue with 64 messages of 1 MiB from the given number of users. Each message is in a separate group,
+// and has just failed for the first time. hasRoom tries to store another user's message, and reports whether that
+// succeeded.
 func fullQueue(t *testing.T, users int) (q *queue, tasks []*task, hasRoom func() bool) {
 	c := connectTo(t, newFakeServer(t), Config{Logger: (&notes{}).logger()})
 	t.Cleanup(func() { _ = c.Close() })
@@ -463,7 +464,7 @@ func TestBotBehindAProxyThatRefusesUploads(t *testing.T) {
 	})
 }
 
-// answeringREST answers the request that a bot makes to detect other running instances of itself.
+// answeringREST returns a fake REST API for the request that a bot makes to detect other running instances of itself.
 func answeringREST() fakeREST {
 	return fakeREST{"GET /v1/devices": func(string) (int, string) { return http.StatusOK, "{}" }}
 }

@@ -14,8 +14,9 @@ import (
 	"github.com/rookery-im/rookery/client/internal/core"
 )
 
-// A message normally remains on the server, unacked, until it is done. Acks are sent in order, so a failing or slow message would
-// block all others. Such a message moves to the store, together with the messages queued behind it.
+// A message normally remains on the server, unacked, until its handler is done. Acks are sent in order, so a failing or
+// slow message would block the acks of all later messages. The bot therefore saves a failing or slow message in the store,
+// together with the messages queued behind it.
 
 const (
 	queueCapacity = 64 << 20
@@ -122,9 +123,9 @@ func (q *queue) store(t *task) bool {
 }
 
 // victim returns the task to drop from a full queue, or nil. It first considers the sender whose messages take the most
-// space. If they fill at least 10% of the queue and include a poison message, victim picks that sender's newest
-// message, so that a flood evicts no other sender's messages. Otherwise it picks the oldest task that has isExpendable
-// set.
+// space. If that sender's messages fill at least 10% of the queue and include a poison message, victim picks that sender's
+// newest message, so that a flood evicts no other sender's messages. Otherwise victim picks the oldest task that has
+// isExpendable set.
 func (q *queue) victim() *task {
 	largest := slices.Max(slices.Collect(maps.Values(q.sizes)))
 	var newest, oldest *task

@@ -368,7 +368,8 @@ func TestBotLeavesQuarantinedRepliesQueued(t *testing.T) {
 	})
 }
 
-// Only the permanent refusal of a reply stops the retries, and only if the handler fails with that error.
+// The bot stops retrying a message only if the reply was permanently refused and the handler returns that refusal as its
+// error.
 func TestBotDropsAMessageWhoseReplyIsRefused(t *testing.T) {
 	for name, test := range map[string]struct {
 		failure   func(refusal error) error

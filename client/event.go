@@ -34,8 +34,9 @@ type Message struct {
 	RemovedBy string
 	// Expires is the end of the TTL that the sender has chosen, or 0. A message from the history has none.
 	Expires Time `json:",omitempty"`
-	// Lifetime is the disappearing timer that was in effect when the message was written, or zero. It lets a device learn of a
-	// timer that it missed; docs/reference/content.md has the rules. A message from the history has no lifetime.
+	// Lifetime is the disappearing-message timer that was in effect when the message was written, or zero. A device that
+	// missed a timer change learns of the change from this field; docs/reference/content.md has the rules. A message from
+	// the history has no lifetime.
 	Lifetime Timer `json:",omitzero"`
 	// FirstDevice is set in a direct message from a backend, if an earlier account had the sender's user id. It is the
 	// number of the first device of the sender's current account, and so tells the two accounts apart.

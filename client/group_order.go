@@ -10,14 +10,15 @@ import (
 )
 
 const (
-	// earlierWait limits awaitEarlier, because a stuck message must not prevent an admin from banning someone.
+	// earlierWait limits how long awaitEarlier waits, because a stuck message must not prevent an admin from banning
+	// someone.
 	earlierWait = 10 * time.Second
 	// deletionsWait limits how long finishDeletions waits.
 	deletionsWait = 2 * time.Second
 )
 
-// changeGroup is groupCall for a change to the members or the settings. It first waits for the messages in the outbox. The REST
-// call would otherwise overtake those messages, and change who receives them.
+// changeGroup wraps groupCall for requests that change a group's members or settings. It first waits for the group's
+// messages in the outbox. The REST call would otherwise overtake those messages, and change who receives them.
 func (c *Client) changeGroup(ctx context.Context, what, method, group, below string, in, out any) error {
 	c.awaitEarlier(ctx, group)
 	endsMembership := below == "" || below == "/members/"+segment(c.Status().Self.User)

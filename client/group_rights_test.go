@@ -7,7 +7,8 @@ import (
 	"github.com/rookery-im/rookery/client"
 )
 
-// adminsOnly returns a group of alice and bob. Bob wrote once before sending was restricted to admins.
+// adminsOnly creates a group of alice and bob in which only admins may send. earlier is the id of a message that bob sent
+// before that restriction.
 func adminsOnly(t *testing.T, n *node, encrypt bool) (alice, bob *client.Client, group client.Conversation, earlier string) {
 	name := map[bool]string{true: "sealed-", false: "plain-"}[encrypt]
 	join := func(user string) *client.Client {
@@ -48,7 +49,8 @@ func TestWhatAMemberMaySendWhereOnlyAdminsMay(t *testing.T) {
 		wantError(t, "a timer", send(client.TimerDraft(group, time.Second)), client.ErrPermissionDenied)
 		wantError(t, "an edit", send(client.EditDraft(group, earlier, "no")), client.ErrPermissionDenied)
 		hidden := client.Draft{To: group, Kind: client.KindControl, Payload: []byte(`{"own":"no"}`)}
-		if err := send(hidden, nil); (err == nil) != encrypt { // the devices drop what the server cannot see
+		// The server cannot inspect an encrypted message, so it accepts the message, and the receiving devices drop it.
+		if err := send(hidden, nil); (err == nil) != encrypt {
 			t.Errorf("another CONTROL message, with encryption %v: %v", encrypt, err)
 		}
 

@@ -44,7 +44,7 @@ func TestLocations(t *testing.T) {
 	}
 }
 
-// tableFile is a file that a line of the table has built.
+// tableFile is the test file that one line of sdk/conformance/locations.txt describes.
 type tableFile struct {
 	data        []byte
 	contentType string

@@ -34,7 +34,8 @@ func TestLogins(t *testing.T) {
 
 	var cases sync.WaitGroup
 	defer cases.Wait()
-	running := make(chan struct{}, 16) // most cases only wait, so t.Parallel would admit too few
+	// Most cases spend their time waiting, so the test runs more of them at once than t.Parallel would allow.
+	running := make(chan struct{}, 16)
 	for i, line := range strings.Split(string(table), "\n") {
 		if line == "" || line[0] == '#' {
 			continue
@@ -121,7 +122,7 @@ func (s *loginServer) call(bearer, method, path, body string) (d linkedDevice, e
 	return d, json.Unmarshal(answer, &d)
 }
 
-// loginStory is the state of one line of the table.
+// loginStory is the state of one test case, which is one line of the table.
 type loginStory struct {
 	t                 *testing.T
 	server, elsewhere *loginServer
@@ -132,11 +133,13 @@ type loginStory struct {
 	proxyStatus       int
 	isElsewhere       bool
 
-	client   *client.Client // nil while the client is closed
-	report   string
-	erased   bool
-	asked    atomic.Bool  // since the last start
-	failures atomic.Int32 // since the last start: source calls without a valid token, or else responses from the proxy
+	client *client.Client // nil while the client is closed
+	report string
+	erased bool
+	asked  atomic.Bool // since the last start
+	// failures counts, since the last start, the token source calls that gave no valid token. Without a token source, it
+	// counts the responses that the proxy made in place of the server.
+	failures atomic.Int32
 }
 
 // run executes the steps of one line of the table, and returns the results to compare with the line's last three cells.
@@ -280,7 +283,8 @@ func (s *loginStory) tokenSource(context.Context) (string, error) {
 // proxy records each use of the refresh token, and may respond in place of the server.
 func (s *loginStory) proxy(next http.RoundTripper) roundTripper {
 	return func(r *http.Request) (*http.Response, error) {
-		if r.URL.Path != "/v1/tokens" || r.ContentLength == 0 { // no other request for a token has a body here
+		// In this test, a token request has a body only if it uses the refresh token.
+		if r.URL.Path != "/v1/tokens" || r.ContentLength == 0 {
 			return next.RoundTrip(r)
 		}
 		s.asked.Store(true)
@@ -294,7 +298,7 @@ func (s *loginStory) proxy(next http.RoundTripper) roundTripper {
 	}
 }
 
-// start opens the client, and waits for its report.
+// start opens the client, waits until it is online, has stopped or is retrying, and records that outcome in s.report.
 func (s *loginStory) start(cfg client.Config) {
 	transport := &http.Transport{DisableKeepAlives: true}
 	cfg.Store, cfg.HTTPClient = s.store, &http.Client{Transport: s.proxy(transport)}
@@ -311,7 +315,7 @@ func (s *loginStory) start(cfg client.Config) {
 		return
 	}
 	s.client = c
-	s.t.Cleanup(func() { _ = c.Close() }) // after a failure
+	s.t.Cleanup(func() { _ = c.Close() }) // in case the test fails before it closes the client
 	waittest.Until(s.t, "the client has a report", func() bool {
 		switch status := c.Status(); {
 		case s.failures.Load() > 1:

@@ -95,8 +95,9 @@ type Draft struct {
 	// TTL is how long the message may wait for a device; 0 leaves it to the server.
 	TTL  time.Duration
 	Push Push
-	// Lifetime is the conversation's latest timer, even if that timer is off. It is sent in the ciphertext, so that the message
-	// also disappears on a device that missed the timer. For plaintext, the server sets the lifetime automatically.
+	// Lifetime is the conversation's latest disappearing-message timer, even if that timer is off. It is sent in the
+	// ciphertext, so that the message also disappears on a device that missed the timer change. For a plaintext message,
+	// the server sets the lifetime automatically.
 	Lifetime Timer
 	// Mentions are users to notify even if they have muted the group. The server sees them, also in an
 	// encrypted conversation.

@@ -19,9 +19,9 @@ import (
 
 // Incoming is a message in one call of a bot's Handler.
 //
-// A reply's id is derived from the message and from the reply's position among the call's replies.
-// So a handler that runs again does not send its replies twice. The result of a repeated reply has Sent.Duplicate set,
-// and its Order is normally 0.
+// A reply's id is derived from the incoming message and from the reply's position among the replies of one handler call. So
+// a handler that runs again does not send its replies twice. The result of a repeated reply has Sent.Duplicate set, and its
+// Order is normally 0.
 //
 // A direct reply goes only to the account that has sent the message, and never to a new account with the same user id.
 // If the mailbox is full or the conversation remains unavailable, the reply stays queued, and the call returns a result
@@ -97,7 +97,8 @@ func (m *Incoming) isFinal(failure error) (isRefused bool) {
 	return isRefused
 }
 
-// knownDevice returns a device of the account to which a reply must go, or 0 in a group. A backend's message is from device 0.
+// knownDevice returns a device number that identifies the account to which a reply must go, or 0 in a group. A message from
+// a backend has device number 0, so knownDevice then uses the account's first device.
 func (m *Incoming) knownDevice() uint32 {
 	if m.Conversation.Group != "" {
 		return 0
@@ -143,7 +144,8 @@ func (r *Reply) Add(ctx context.Context, piece string) error {
 		r.to.drafts.Add(1)
 	}
 	if r.text.Len() <= draftBytes {
-		_ = c.stream(ctx, r.to.Conversation, r.ID, r.text.String(), r.to.knownDevice()) // Send reports any persistent error
+		// The error is ignored, because Send will report it if it persists.
+		_ = c.stream(ctx, r.to.Conversation, r.ID, r.text.String(), r.to.knownDevice())
 	}
 	return wrap("reply", ctx.Err())
 }
@@ -182,7 +184,8 @@ func (r *Reply) SendDraft(ctx context.Context, d Draft) (Sent, error) {
 // StartSend is Client.StartSend for this reply. It sets the draft's ID and To.
 func (r *Reply) StartSend(ctx context.Context, d Draft) (*Sending, error) {
 	d.ID, d.To, d.knownDevice = r.ID, r.to.Conversation, r.to.knownDevice()
-	if r.to.timedOut.Load() { // a later attempt may have replied since
+	// A handler call that has timed out must not reply, because a later attempt may already have replied.
+	if r.to.timedOut.Load() {
 		return nil, wrap("send", context.DeadlineExceeded)
 	}
 	if slices.Contains(r.to.leftOut, r.ID) {

@@ -101,7 +101,7 @@ func (c *Client) queue(ctx context.Context, d Draft, in core.Queue, result chan 
 		return "", ErrNoEncryption
 	}
 	setSafetyNumber(s, d.SafetyNumber)
-	if c.cipher != nil { // the server sets the lifetime of plaintext
+	if c.cipher != nil { // for a plaintext message, the server sets the lifetime
 		setLifetime(s, d.Lifetime)
 	}
 	s.KnownDevice = d.knownDevice

@@ -14,13 +14,13 @@
 //   - oldreleases: the data, clusters and SDKs of earlier releases
 //   - deploy: the container image and the SDKs' packages (build tag deploy)
 //
-// `go test ./e2e/NAME` runs one subject, and builds the binary and the npm modules that it needs.
-// `make e2e` runs all but deploy. The subjects need Linux, and skip under -short. CONTRIBUTING.md lists the
+// `go test ./e2e/NAME` runs one of these packages, and builds the binary and the npm modules that the package needs. `make
+// e2e` runs all of them except deploy. The tests need Linux, and are skipped under -short. CONTRIBUTING.md lists the
 // programs that they use. A server's log is shown when its test fails.
 //
-// The subjects share internal/harness, which runs nodes and talks to them, and internal/traffic, which keeps
-// clients talking during faults. Package history checks what those clients saw, package openapitest checks every
-// REST exchange, and package faultfs is a faulty disk. The folder agents holds clients in JavaScript and Python.
+// The test packages share internal/harness, which runs nodes and talks to them, and internal/traffic, which keeps clients
+// sending during faults. Package history checks what those clients saw, package openapitest checks every REST exchange, and
+// package faultfs simulates a faulty disk. The folder agents contains clients in JavaScript and Python.
 //
 // The packages sim, costs, formats and library run the server's code in their own process, so `make test`
 // includes them. The folder mutants holds known bugs that tests must catch.

@@ -154,8 +154,8 @@ func TestReconcilerWaitsForTheFirstView(t *testing.T) {
 	}
 }
 
-// A removed node is cut off immediately, so a leaving node stays a member while it redirects its
-// clients, up to a time limit.
+// The cluster disconnects a node as soon as it is removed. A leaving node therefore stays a member, up to a time limit,
+// while it redirects its clients.
 func TestLeavingNodeRedirectsItsClientsFirst(t *testing.T) {
 	m := control.Member{State: control.Leaving, Since: time.UnixMilli(1_700_000_000_000)}
 	serving := &controlpb.Report{Traffic: &controlpb.Traffic{Sessions: 1}}

@@ -70,8 +70,8 @@ func TestAdmissionChecksTheLevelAndDoesNotStoreIt(t *testing.T) {
 	}
 }
 
-// A node of release 0.8 cannot work with this binary. It must be refused even if it supports the cluster's active
-// feature level, as it does before the upgrade is finalized.
+// A node of release 0.8 cannot work with this binary. The cluster must refuse that node even if the node supports the
+// active feature level, which is the case until the upgrade is finalized.
 func TestAdmissionBelowOldestPeer(t *testing.T) {
 	n := newNode(t, rows{})
 	n.lead()

@@ -7,7 +7,7 @@ import (
 
 // State describes the two links with one peer.
 type State struct {
-	Out, In  bool // whether a stream to the peer, and a stream from the peer, is open
+	Out, In  bool // Out: a stream to the peer is open; In: a stream from the peer is open
 	Outdated bool // see Config.Supports
 	// The rest is about the last stream to the peer that ended or failed.
 	Err     error

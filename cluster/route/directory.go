@@ -286,10 +286,10 @@ func (d *Directory) LastOrExited(shard uint32) uint16 {
 	return cmp.Or(d.shards[shard].node, d.shards[shard].exited)
 }
 
-// Succession is a shard's latest leader change. A node number is 0 if the node is unknown.
+// Succession describes a shard's latest leader change. A node number is 0 if the node is unknown.
 type Succession struct {
-	Leader uint16    // leads the shard, or led it last
-	Former uint16    // led the previous term
+	Leader uint16    // the node that leads the shard, or that led it last
+	Former uint16    // the node that led in the previous term
 	At     time.Time // when the new term became known
 }
 

@@ -6,11 +6,12 @@ import (
 	"github.com/rookery-im/rookery/internal/domain/overload"
 )
 
-// BacklogPressure returns how short of disk space the cluster is, if webhook events are piling up
-// in any node's shards. Otherwise it returns DiskFine. replicas lists the nodes of each Raft group.
+// BacklogPressure returns the cluster's disk level (how short of disk space it is) while webhook events are piling up in
+// any node's shards. Otherwise it returns DiskFine. replicas lists the nodes of each Raft group.
 //
-// A Raft group needs only a majority of its replicas. So the group's disk level is the worst level in the majority that
-// has the most free space. A single full disk, like a single dead node, thus causes no send to be refused.
+// A Raft group needs only a majority of its replicas. So BacklogPressure takes the majority with the most free space, and
+// uses the worst disk level among those replicas. As with a single dead node, the cluster refuses no send because of a
+// single full disk.
 func (x *Router) BacklogPressure(own Load, replicas [][]uint16) (worst overload.DiskLevel) {
 	running := map[uint16]overload.DiskLevel{x.self: own.Disk}
 	backlog := own.EventBacklog

@@ -13,7 +13,7 @@ func TestBacklogPressure(t *testing.T) {
 	backlog := func(l Load) Load { l.EventBacklog = true; return l }
 	three := [][]uint16{{1, 2, 3}}
 	for name, c := range map[string]struct {
-		loads    []Load // of the running nodes, from number 1 on
+		loads    []Load // the loads of the running nodes, starting with node 1
 		replicas [][]uint16
 		want     overload.DiskLevel
 	}{

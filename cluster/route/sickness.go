@@ -44,7 +44,7 @@ type Sickness struct {
 	Recovering bool // the fault seems to be over, but TrustedAfter has not passed
 }
 
-// health is the Router's knowledge of faults, as of its last heartbeat.
+// health contains the faults that the Router knew of when it sent its last heartbeat.
 type health struct {
 	links     map[uint16]*link // by peer
 	slow      verdict          // the verdict on this node's disk and CPU
@@ -52,12 +52,13 @@ type health struct {
 
 	sick        map[uint16]Sickness
 	faultyLinks []Sickness // faulty links between this node and a peer, where neither end is sick
-	unanimous   bool       // every data node that is not sick derives the same sick nodes
+	unanimous   bool       // whether all healthy data nodes agree on which nodes are sick
 }
 
 // checkHealth updates all verdicts, and returns the heartbeat's report of them.
 func (x *Router) checkHealth(load Load, sinceLast time.Duration) *wirepb.Links {
-	passed := min(sinceLast, 2*HeartbeatEvery) // a pause of this node says nothing about its peers
+	// The interval is capped, so that time in which this node was paused does not count against its peers.
+	passed := min(sinceLast, 2*HeartbeatEvery)
 	strained := passed < sinceLast || load.Overload.Wait() > 0 || load.CPU.Wait >= SlowCPUWait
 	millis := func(r Reading) uint32 { return uint32(min(r.Wait, time.Minute).Milliseconds()) }
 	report := &wirepb.Links{Health: &wirepb.Health{SyncTime: millis(load.Sync), CpuWait: millis(load.CPU)}}

@@ -9,14 +9,14 @@ import (
 	wirepb "github.com/rookery-im/rookery/proto/rookery/wire/v1"
 )
 
-// fiveNodes is a cluster of the nodes 1 to 5, as node 1 knows it.
+// fiveNodes is a fake cluster of nodes 1 to 5, as seen from node 1.
 type fiveNodes struct{}
 
 func (fiveNodes) Number(node string) (uint16, bool) { return uint16(node[0] - '0'), true }
 func (fiveNodes) Node(number uint16) (string, bool) { return string(rune('0' + number)), true }
 func (fiveNodes) Others() []string                  { return []string{"2", "3", "4", "5"} }
 
-// losesTo is the report of a node whose links with these peers lose packets.
+// losesTo returns the heartbeat report of a node whose links to the given peers lose packets.
 func losesTo(peers ...uint32) *wirepb.Links {
 	report := &wirepb.Links{Health: &wirepb.Health{}}
 	for _, p := range peers {
@@ -31,9 +31,9 @@ func TestWhoIsSick(t *testing.T) {
 	const cutOff = balance.BrokenLink | balance.SeveralLinks
 	old := &wirepb.Links{}
 	for name, c := range map[string]struct {
-		reports    [4]*wirepb.Links // of the nodes 2 to 5
+		reports    [4]*wirepb.Links // the reports of nodes 2 to 5
 		sick       bool             // whether node 5 is sick
-		handicap   balance.Handicap // of node 5
+		handicap   balance.Handicap // the expected handicap of node 5
 		selfBlamed bool
 	}{
 		"it does not know":        {[4]*wirepb.Links{losesTo(5), losesTo(5), losesTo(5), losesTo()}, true, cutOff, false},

@@ -29,8 +29,8 @@ type verdict struct {
 	well  time.Duration // time since the last symptom
 }
 
-// symptom records a symptom of a fault, which restarts the recovery time. proves means that there is enough evidence to
-// declare the fault; only then is the cause recorded.
+// symptom records a symptom of a fault, which restarts the recovery time. The cause is recorded only if the argument proves
+// is true, which means that there is enough evidence to declare the fault.
 func (v *verdict) symptom(of Cause, proves bool) {
 	v.well = 0
 	if proves {
@@ -38,8 +38,8 @@ func (v *verdict) symptom(of Cause, proves bool) {
 	}
 }
 
-// pass records that time has passed without a symptom. After TrustedAfter without symptoms, it clears the verdict and
-// returns true.
+// pass records an interval without a symptom. After TrustedAfter without symptoms, pass clears the verdict and returns
+// true.
 func (v *verdict) pass(passed time.Duration) (forgotten bool) {
 	if v.well += passed; v.well < TrustedAfter {
 		return false
@@ -53,8 +53,8 @@ func (v *verdict) recovering() bool { return v.well >= recoveringAfter }
 // persistence is the time for which a condition was true, minus the time for which it was false.
 type persistence time.Duration
 
-// holds records whether the condition was true during the time that has passed. It reports
-// whether the condition is true now and has persisted for persistsAfter.
+// holds records whether the condition was true during the last interval. It reports whether the condition is true now and
+// has persisted for persistsAfter.
 func (p *persistence) holds(now bool, passed time.Duration) bool {
 	if !now {
 		passed = -passed

@@ -13,7 +13,7 @@ func TestPowerCutAfterARemoval(t *testing.T) {
 		n := on(t, "abcd")
 		if id := n.at("b").Replica(); demotedFirst {
 			n.remove(id)
-		} else { // as in a log that release 0.8 has written
+		} else { // remove the voter without demoting it first, as release 0.8 does
 			must(n.at("a").change(&raftpb.ConfChange{Type: raftpb.ConfChangeRemoveNode.Enum(), NodeId: &id}))
 		}
 		n.until("b has left", func() bool { return n.at("b") == nil })

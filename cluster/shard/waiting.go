@@ -23,7 +23,7 @@ func (g *RaftGroup) Waiting() (Waiting, bool) {
 		return Waiting{}, false
 	}
 
-	// After a round, a group is dirty or has queued work only if it waits for a sync. That sync may
+	// After a round of the loop, dirty or queuedWork is set only if the group is waiting for a disk sync. That sync may
 	// have just finished and woken the loop.
 	forDisk := g.awaitsSync || g.dirty || g.queuedWork
 	return Waiting{Batch: g.applied + g.lastRead, ForDisk: forDisk || !g.set.collecting()}, true

@@ -98,7 +98,7 @@ func TestDeadNodeIsNotReady(t *testing.T) {
 	}
 }
 
-// An operator who is removing a dead node needs no advice to remove it.
+// While a dead node is being removed, the summary must not advise the operator to remove that node.
 func TestSummaryDuringTheRemovalOfADeadNode(t *testing.T) {
 	v, reports := clusterOf("Abc", 1, 2, 3)
 	if got := Of(v, reports).Summary(); !strings.Contains(got, "node remove 1") {

@@ -64,7 +64,8 @@ func TestBenchInParts(t *testing.T) {
 	if code != 1 || !strings.Contains(said, "part 2/2 in "+files[1]+" is late") {
 		t.Errorf("code %d: %s", code, said)
 	}
-	for startIn := 2 * time.Second; strings.Contains(said, " is late: ") && startIn < time.Minute; startIn *= 4 { // a busy machine needs a later start
+	// On a busy machine a part can miss its start time, so the test retries with a later start.
+	for startIn := 2 * time.Second; strings.Contains(said, " is late: ") && startIn < time.Minute; startIn *= 4 {
 		_, said = runParts(startIn)
 	}
 	r, a, b := readBenchResult(t, merged), readBenchResult(t, files[0]), readBenchResult(t, files[1])

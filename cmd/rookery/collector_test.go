@@ -43,7 +43,7 @@ func TestCollectorIsAdjustedAfterEachCollection(t *testing.T) {
 	t.Setenv("GOGC", "")
 	defer fitGarbageToScannedHeap()()
 
-	idleSessions := make([]byte, 1<<30) // address space only
+	idleSessions := make([]byte, 1<<30) // never written, so it uses address space but no physical memory
 	var low uint64
 	waittest.Until(t, "GOGC to fall", func() bool { low = percentAfterCollection(); return low < defaultGCPercent/2 })
 	runtime.KeepAlive(idleSessions)

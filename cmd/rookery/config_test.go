@@ -129,7 +129,8 @@ func start(t *testing.T, args ...string) (base string, stop func() (int, string)
 		cancel()
 		t.Fatalf("the node did not start: exit code %d\n%s", <-ended, logs.String())
 	}
-	go func() { _, _ = io.Copy(io.Discard, out) }() // the pipe has no buffer
+	// The pipe has no buffer, so the node would block if nothing read its output.
+	go func() { _, _ = io.Copy(io.Discard, out) }()
 	_, rest, _ := strings.Cut(string(greeting[:n]), "REST  ")
 	base, _, _ = strings.Cut(rest, " ")
 	var asJSON struct{ Clients string }

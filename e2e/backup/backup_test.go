@@ -142,7 +142,8 @@ func TestClientsOutliveTheirCluster(t *testing.T) {
 		data = t.TempDir()
 		harness.RunOffline(t, 0, "4 of 4 shards", "restore", "--from", saved, "--data", data)
 		harness.RunOffline(t, 1, "never overwritten", "restore", "--from", saved, "--data", data)
-		// The first device number after a restore rises by one per second, so the next restore must wait a second.
+		// The first device number that a restored cluster assigns is derived from the time in seconds. The next restore
+		// must therefore wait a second to get higher numbers.
 		nextEra := time.After(time.Second)
 		c = harness.ClusterIn(t, data)
 		s = c.Nodes[0]
@@ -181,8 +182,9 @@ func TestClientsOutliveTheirCluster(t *testing.T) {
 	r.bob.Gets(" /v1/users/erin", "erin")
 }
 
-// Direct messages sent after the backup use the same seqs that the restored cluster gives to the queued group messages.
-// A device that presents those seqs must still get the group messages, and their sender gets no receipt before that.
+// After a restore, the cluster assigns seqs to the queued group messages. The lost cluster had already used the same seqs
+// for direct messages sent after the backup. A device that acks or resumes from one of those seqs must still get the group
+// messages, and their sender must get no receipt until the device has them.
 func TestCursorFromLostClusterSkipsNothing(t *testing.T) {
 	t.Parallel()
 	s := harness.StartServer(t, "--shards", "2")

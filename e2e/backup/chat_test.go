@@ -57,7 +57,7 @@ func TestChatOutlivesRestores(t *testing.T) {
 		if strings.Contains(byBob, "alice: late\n") {
 			return nil
 		}
-		alice.Run("", 0) // the chat may need a repair
+		alice.Run("", 0) // let alice's client run too, in case the encrypted chat needs a repair
 		byBob += bob.Run("", 0)
 		return fmt.Errorf("so far\n%s", byBob)
 	})

@@ -38,8 +38,9 @@ func awaitNewBackups(s *harness.Server, count int) {
 	})
 }
 
-// The last release creates a single server, and a clone of it runs while the original is down. The original keeps its
-// files and backups, resumes deleting once the clone is gone, and can still be rolled back.
+// A single server is created with the previous release and then cloned. The clone runs while the original is down. The
+// original must keep its files and backups, resume deleting old backups once the clone's lease is gone, and still run after
+// a downgrade to the previous release.
 func TestACloneDeletesNothing(t *testing.T) {
 	t.Parallel()
 	for _, place := range []string{"bucket", "disk"} {

@@ -118,8 +118,8 @@ func TestTakedownReachesScheduledBackups(t *testing.T) {
 	harness.RunOffline(t, 0, "Left out 1 media", "restore", "--from", saved, "--data", t.TempDir(), "--skip-damaged-lists")
 }
 
-// A takedown must be listed beside the backups before its call returns, whichever node took the call, because all nodes
-// may be lost right afterwards.
+// A takedown must be recorded in the backup destination before the takedown request returns, whichever node handled the
+// request, because all nodes may be lost right afterwards.
 func TestTakedownIsListedWhenItReturns(t *testing.T) {
 	t.Parallel()
 	to := t.TempDir()
@@ -156,7 +156,8 @@ func TestTakedownIsListedWhenItReturns(t *testing.T) {
 }
 
 // A file is uploaded again to a restored cluster, and then taken down. The takedown also applies to the old cluster's
-// backup, which has the same bytes as a different file. It does not apply to an unrelated cluster's backup.
+// backup, which contains the same bytes under a different file id. The takedown does not apply to an unrelated cluster's
+// backup.
 func TestSuccessorsTakedownReachesOlderBackups(t *testing.T) {
 	t.Parallel()
 	to := t.TempDir()

@@ -57,7 +57,7 @@ func TestChatGroup(t *testing.T) {
 		"* talking in #Book club", "hh:mm > #Book club: hi from a script [✓ sent]", "* 3 members: alice (owner), bob, carol")
 	alice.Shows(`── carol joined$`, `carol +hi from a script$`)
 
-	// The second tick appears only when every member has the message.
+	// The second check mark (delivered) appears only when every member has received the message.
 	alice.Enters("welcome")
 	bob.Shows(`alice +welcome$`)
 	alice.Shows(`✓   you +welcome$`)

@@ -104,7 +104,8 @@ func TestExamplesUnderFaults(t *testing.T) {
 	settle("their own crash")
 
 	c.AwaitReplicated()
-	c.Nodes[0].Stop() // the node stays down, so the clients can only use the alternates of goAway
+	// The node stays down, so the clients can reconnect only to the alternate addresses in the goAway frame.
+	c.Nodes[0].Stop()
 	write(5)
 	settle("the shutdown of their node")
 

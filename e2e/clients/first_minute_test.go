@@ -47,7 +47,8 @@ func TestFirstMinuteOfTheProtocol(t *testing.T) {
 	expectPrinted(t, string(tokens)+receive, bobSees)
 }
 
-// readersShell prepares a script that stops at its first failure. Its npx finds the wscat in e2e/agents, and downloads none.
+// readersShell returns a bash command that runs script and stops at the first failure. In the script, npx uses the wscat
+// that is installed in e2e/agents, and downloads nothing.
 func readersShell(t *testing.T, script string) *exec.Cmd {
 	ctx, cancel := context.WithTimeout(t.Context(), 3*harness.WaitTimeout)
 	t.Cleanup(cancel)

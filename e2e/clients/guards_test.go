@@ -233,7 +233,7 @@ func silentWebSocket(c *harness.Caller, t *testing.T) net.Conn {
 	return beginRequest(c, t, "GET /v1/ws HTTP/1.1\r\nHost: x\r\n"+strings.Join(harness.HandshakeHeaders, "\r\n")+"\r\n\r\n", "HTTP/1.1 101")
 }
 
-// beginRequest sends text on a dedicated connection, and expects a response.
+// beginRequest sends text on a new connection, checks that the response begins with want, and returns the open connection.
 func beginRequest(c *harness.Caller, t *testing.T, text, want string) net.Conn {
 	t.Helper()
 	conn := c.Dial(t)

@@ -19,7 +19,7 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/harness"
 )
 
-// benchResult is what these tests read of `rookery bench --json`.
+// benchResult contains the fields of the `rookery bench --json` output that these tests check.
 type benchResult struct {
 	Incomplete                      string
 	Nodes, Sessions                 int
@@ -66,7 +66,7 @@ func (g cpuGroup) write(file, value string) {
 	}
 }
 
-// limit sets a quota of the given microseconds per 100 ms, or no quota for 0.
+// limit sets the cgroup's CPU quota in microseconds per 100 ms. A value of 0 removes the quota.
 func (g cpuGroup) limit(micros int) {
 	file, value := "cpu.max", "max"
 	if g.v1 {
@@ -78,13 +78,13 @@ func (g cpuGroup) limit(micros int) {
 	g.write(file, value)
 }
 
-// benchLab is three nodes on the hosts 1 to 3, and three generators on the hosts 4 to 6.
+// benchLab is a test network with three nodes on hosts 1 to 3, and three load generators on hosts 4 to 6.
 type benchLab struct {
 	network    *harness.Network
-	disk       *harness.FaultDisk // of node 2
+	disk       *harness.FaultDisk // node 2's disk
 	nodeCPUs   []cpuGroup
 	generators cpuGroup
-	servers    []string // flags
+	servers    []string // the flags that point a generator at the nodes
 }
 
 func newBenchLab(t *testing.T) *benchLab {
@@ -123,7 +123,8 @@ func (l *benchLab) run(host int, args ...string) (string, error) {
 	return string(out), err
 }
 
-// bench ignores the exit code, because a starved run need not be valid.
+// bench runs `rookery bench` on a host and returns the result. It ignores the exit code, because a run that the test
+// starves of a resource may be reported as invalid.
 func (l *benchLab) bench(t *testing.T, host int, file, flags string) (r benchResult) {
 	out, _ := l.run(host, slices.Concat([]string{harness.Binary(), "bench"}, strings.Fields(flags), []string{"--json", file})...)
 	data, err := os.ReadFile(file)
@@ -161,7 +162,7 @@ func (l *benchLab) inParts(t *testing.T, flags string) (merged benchResult, file
 	return merged, file
 }
 
-// Three generators, each with its own addresses and ports, make one run on three nodes.
+// Three load generators, each with its own addresses and ports, together run one benchmark against three nodes.
 func TestClusterBenchInParts(t *testing.T) {
 	l := newBenchLab(t)
 	t.Run("peak", func(t *testing.T) {
@@ -195,7 +196,7 @@ func TestClusterBenchInParts(t *testing.T) {
 	})
 }
 
-// Each resource is starved in turn, and the result identifies that resource.
+// The test restricts each resource in turn, and the benchmark's result must name that resource as the bottleneck.
 func TestClusterBenchNamesTheBottleneck(t *testing.T) {
 	l := newBenchLab(t)
 	const light = "phones --users 60 --offline 0 --history 0 --chats direct --warm 1s --during 4s --search=false --rate "
@@ -214,7 +215,7 @@ func TestClusterBenchNamesTheBottleneck(t *testing.T) {
 
 	l.disk.SetFault(func(op faultfs.Op, name string) syscall.Errno {
 		if op == faultfs.Sync && harness.InLog(name) {
-			<-time.After(40 * time.Millisecond) // the latency of the disk
+			<-time.After(40 * time.Millisecond) // simulate a slow sync
 		}
 		return 0
 	})
@@ -225,7 +226,8 @@ func TestClusterBenchNamesTheBottleneck(t *testing.T) {
 	expect(light+"600", "generator", "load generator")
 	l.generators.limit(0)
 
-	// A closed loop saturates a node's only event loop, unless other programs leave that event loop less than a full core.
+	// A closed-loop load saturates a node's only event loop, so the event loop is the expected bottleneck. If other
+	// programs leave the event loop less than a full core, the CPU is the bottleneck instead.
 	r := l.bench(t, 4, filepath.Join(t.TempDir(), "result.json"), "pairs --self --serve-flag --shards=4 --users 200 --windows 8 --open 0 --checkpoints 0 --warm 1s --during 3s --disk-probe 0")
 	lacksCore := r.Bottleneck.Resource == "cpu" && r.Phases[0].OtherCores > 0.3
 	if t.Log(r.Bottleneck.Sentence); !r.Bottleneck.NearLimit || r.Bottleneck.Resource != "loop" && !lacksCore {

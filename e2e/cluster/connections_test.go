@@ -30,7 +30,7 @@ func TestClusterOperatorLooksAtConnections(t *testing.T) {
 		if err := conn.Write(t.Context(), websocket.MessageText, []byte(hello)); err != nil {
 			t.Fatal(err)
 		}
-		_, _, _ = conn.Read(t.Context()) // welcome, or the close
+		_, _, _ = conn.Read(t.Context()) // wait for the welcome frame, or for the server to close the connection
 		return conn
 	}
 	operator := c.Nodes[0]

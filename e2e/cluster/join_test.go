@@ -111,7 +111,7 @@ func TestClusterJoinsByToken(t *testing.T) {
 	for _, s := range c.Nodes[:3] {
 		s.Kill()
 	}
-	third.Extra = []string{"--join-token=" + token} // the token may remain in a service file
+	third.Extra = []string{"--join-token=" + token} // an operator may leave the join token in a service file
 	for _, s := range c.Nodes[1:] {
 		expireCertificate(s, third)
 		s.Start()

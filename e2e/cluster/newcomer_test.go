@@ -12,7 +12,7 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/traffic"
 )
 
-// cloneServer prepares a node at other addresses, with a copy of the data directory.
+// cloneServer prepares a new node that has a copy of s's data directory, but different addresses.
 func cloneServer(s *harness.Server) *harness.Server {
 	s.T.Helper()
 	c := harness.NewServer(s.T, "--gossip", harness.FreeAddress(s.T), "--peer", harness.FreeAddress(s.T))
@@ -66,7 +66,8 @@ func TestClusterRefusesClones(t *testing.T) {
 	moved.Client(alice).Send(t, "bob", "from the new address")
 }
 
-// If the members cannot connect to a node, that node reports its peer port, also in the status.
+// If the members cannot connect to a node's peer port, that node names its peer address as the problem in the cluster
+// status.
 func TestClusterNamesAClosedPeerPort(t *testing.T) {
 	t.Parallel()
 	first, _ := harness.FirstOfTokenCluster(t)

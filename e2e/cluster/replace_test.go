@@ -159,7 +159,7 @@ func TestClusterRemoves(t *testing.T) {
 	d.AwaitEnd(hung, 0, "this node was permanently removed from the cluster")
 	d.Judge("a removed node resumes")
 
-	last.Kill() // and one of two nodes is not a majority
+	last.Kill() // only one of the two nodes is left, which is not a majority
 	awaitStatus(d, witness, "group 0 has no leader", func(st harness.ClusterStatus) bool { return st.Groups[0].Leader == 0 })
 	witness.CtlFails("add --yes", "node", "remove", "--force", ids[last])
 	witness.CtlFails("group 0", "node", "remove", "--force", "--yes", ids[last])
@@ -184,7 +184,7 @@ func TestLastNodeStays(t *testing.T) {
 	s.People(1, "alice")
 }
 
-// awaitStatus keeps the phones sending until the node's cluster status satisfies the predicate is.
+// awaitStatus keeps the phones sending until the given predicate accepts the node's cluster status.
 func awaitStatus(d *traffic.Director, s *harness.Server, what string, is func(harness.ClusterStatus) bool) {
 	d.T.Helper()
 	harness.Within(d.T, harness.MoveTimeout, what, func() error {

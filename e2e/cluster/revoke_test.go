@@ -52,7 +52,8 @@ func TestClusterRolesAndRevocation(t *testing.T) {
 
 	gateway.Extra = nil
 	refusesToStart(gateway, "--roles gateway")
-	// If these flags name its TLS files, as with an offline CA, the node skips its own check of its role.
+	// When flags name the node's TLS files, as with an offline CA, the node does not check its own role. The data role must
+	// still be refused.
 	gateway.Args = gateway.Args[:len(gateway.Args)-2] // the token
 	gateway.Extra = []string{
 		"--cluster-key", gateway.TLSFile("cluster.key"), "--node-ca", gateway.TLSFile("ca.pem"),

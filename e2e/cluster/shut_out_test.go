@@ -67,7 +67,7 @@ func TestClusterShutsOutARemovedDataNode(t *testing.T) {
 	}
 	(&traffic.Director{T: t}).AwaitEnd(removed, 0, "permanently removed")
 	absent.Restart()
-	gateway.Restart() // the gateway is not a member, and is known by the key from its last run
+	gateway.Restart() // the gateway is not a member, so the cluster recognises it by the key from its last run
 	gateway.Client(people["alice/1"]).Send(t, "bob", "hello")
 	gateway.Stop()
 	c.Nodes = append(c.Nodes, successor)
@@ -86,7 +86,7 @@ func TestClusterShutsOutARemovedDataNode(t *testing.T) {
 	}
 	c.AwaitReplicated()
 
-	// From its second start on, the impostor claims to be the member, restarted at the impostor's address.
+	// From its second start on, the impostor claims to be the real member, and to have restarted at a new address.
 	impostor.ExpectShutOut()
 	impostor.Kill()
 	impostor.ExpectShutOut()

@@ -64,7 +64,7 @@ func crashRound(d *traffic.Director, round int) {
 	// next start replays all their writes from the log.
 	writes, erasing := writesCheckpoints(d), erases(d)
 	d.Server.Extra = []string{"--checkpoint-every", []string{"50ms", "400ms", "10m"}[d.RNG.IntN(3)], "--hibernate-after", "10ms"}
-	if d.RNG.IntN(3) == 0 { // some runs refuse sends for a while
+	if d.RNG.IntN(3) == 0 { // some runs hit the send rate limit
 		d.Server.Extra = append(d.Server.Extra, "--rate-sends", "30/5")
 	}
 	sometimesErase(d, round)
@@ -78,19 +78,19 @@ func crashRound(d *traffic.Director, round int) {
 		p.More(2 + d.RNG.IntN(8))
 	}
 	switch round % 8 {
-	case 3: // while the phones reconnect
+	case 3: // kill the server while the phones reconnect
 		welcomes := d.Count.Welcomes.Load()
 		d.Server.Kill()
 		d.Server.Start()
 		d.Await("welcomes", &d.Count.Welcomes, welcomes+1+d.RNG.Int64N(int64(len(d.Phones))))
-	case 5: // while the server delivers
+	case 5: // kill the server while it delivers messages
 		d.Await("delivers", &d.Count.Delivers, d.Count.Delivers.Load()+1+d.RNG.Int64N(int64(2*total)))
-	case 7: // while the server starts, and again
+	case 7: // kill the server, and kill it again while it starts
 		d.Server.Kill()
 		d.Server.Start()
 		moment := time.NewTimer(time.Duration(d.RNG.IntN(250)) * time.Millisecond)
 		<-moment.C
-	default: // while the server accepts sends
+	default: // kill the server while it accepts sends
 		d.Await("sents", &d.Count.Sents, sents+1+d.RNG.Int64N(int64(total*3/4)))
 		if writes && d.RNG.IntN(4) == 0 {
 			awaitCheckpoint(d)

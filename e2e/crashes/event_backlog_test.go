@@ -11,8 +11,9 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/harness"
 )
 
-// On a full disk, a shard could not delete the events that it delivers, so the receiver's recovery would not help. The node
-// refuses messages before the disk fills, and recovers without an operator.
+// If undelivered webhook events filled the disk, a shard could not even delete the events that it has delivered. The node
+// would then stay stuck after the webhook receiver recovered. So the node refuses messages before the disk fills, and
+// recovers without an operator.
 func TestDeadWebhookReceiverDoesNotFillTheDisk(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

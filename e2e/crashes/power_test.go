@@ -52,7 +52,7 @@ func onFaultDisk(t *testing.T) (*traffic.Director, *harness.FaultDisk) {
 	return d, f
 }
 
-// oneLife is the activity between two faults: every phone sends, and the function returns at a random moment.
+// oneLife generates the traffic between two faults. It makes every phone send, and returns at a random moment.
 func oneLife(d *traffic.Director, round int) {
 	d.T.Helper()
 	writes, erasing := writesCheckpoints(d), erases(d)

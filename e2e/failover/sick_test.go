@@ -19,10 +19,11 @@ import (
 	"github.com/rookery-im/rookery/internal/testing/seedtest"
 )
 
-// settledWithin is the limit that docs/guarantees.md guarantees. settledFor is how long the test keeps watching after that.
+// settledWithin is the time in which the cluster must recover from a sick node, according to docs/guarantees.md. settledFor
+// is how long the test keeps watching after that time.
 const settledWithin, settledFor = 30 * time.Second, 20 * time.Second
 
-// patient is the first of three nodes, with the means to inject each fault that makes a node sick.
+// patient is the node that the test makes sick, which is the first of three. Its fields inject the faults.
 type patient struct {
 	*harness.Server
 	disk   *harness.FaultDisk // nil unless the scenario needs a faulty disk
@@ -37,7 +38,7 @@ func impaired(i harness.Impairment) func(context.Context, patient) {
 	}
 }
 
-// alternate calls off and on alternately until the context ends. Its last call is to on.
+// alternate calls the functions off and on in turn until the context ends. It always finishes by calling on.
 func alternate(ctx context.Context, offFor, onFor time.Duration, off, on func()) {
 	for ctx.Err() == nil {
 		off()
@@ -143,7 +144,8 @@ func TestClusterFarAndBusyIsNotSick(t *testing.T) {
 	c := harness.StartHosts(t, w, 3)
 	startSenders(c, c.Nodes)
 	w.MoveAway(1, 150*time.Millisecond)
-	w.MoveAway(2, 150*time.Millisecond) // a packet is diverted only once, so all three are equally far apart
+	// A packet between nodes 1 and 2 is delayed only once, so every pair of nodes has the same round-trip time.
+	w.MoveAway(2, 150*time.Millisecond)
 
 	ctx, cancel := context.WithTimeout(t.Context(), settledWithin+settledFor)
 	defer cancel()
@@ -210,7 +212,7 @@ func sickGauges(s *harness.Server) (sum float64) {
 	return sum
 }
 
-// senders record the outcome of each send.
+// senders records the outcome of each send that the test's clients make.
 type senders struct {
 	mu    sync.Mutex
 	sends []send
@@ -254,7 +256,7 @@ func (all *senders) run(ctx context.Context, s *harness.Server, token string, us
 	}
 }
 
-// judge requires that no send has failed since settledWithin.
+// judge checks that no send failed more than settledWithin after the time began.
 func (all *senders) judge(t *testing.T, began time.Time) {
 	all.mu.Lock()
 	defer all.mu.Unlock()

@@ -13,9 +13,9 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/traffic"
 )
 
-// Two nearby nodes lead all Raft groups, and the third is a distant standby. When the link between the two breaks, the
-// standby leads, and every node still serves all users. The simulation checks the timing, and that leadership moves
-// back.
+// Two nearby nodes lead all Raft groups, and the third node is a distant standby. When the link between the two nearby
+// nodes breaks, the standby leads, and every node still serves all users. The simulation tests check the timing, and that
+// leadership moves back.
 func TestClusterStandbyBridgesBrokenLink(t *testing.T) {
 	const shards, distance = 6, 60 * time.Millisecond
 	w, c, ca := harness.NewNetwork(t, 3), &harness.Cluster{T: t}, filepath.Join(t.TempDir(), "ca")

@@ -21,7 +21,7 @@ func TestStoppedClusterOpens(t *testing.T) {
 		cfg := nodetest.Config(t)
 		cfg.Data, cfg.TimeToLive = filepath.Join(dir, strconv.Itoa(number)), century
 		cfg.Place.Gossip, cfg.Place.Join = gossip[number-1], gossip
-		cfg.Registration = "" // the node has inherited it
+		cfg.Registration = "" // the node inherits this setting from the existing cluster
 		cfg.Settings = settings.Of(cfg)
 		return &server{nodetest.Launch(t, cfg), t}
 	}

@@ -70,7 +70,7 @@ func (m *Machine) frame(f *clientpb.ServerFrame) {
 		m.conn.goAway(b.GoAway)
 	case *clientpb.ServerFrame_Pong:
 		m.reads.pong(f.GetRef())
-	default: // frames from a newer server
+	default: // ignore unknown frames from a newer server
 	}
 }
 

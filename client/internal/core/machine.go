@@ -19,7 +19,7 @@ const (
 	jitterLimit      = time.Second / 2  // see connection.jitter
 	probeLimit       = 5 * time.Second  // for a sign of life after Wake
 	greetLimit       = 15 * time.Second // from dialling to welcome
-	readKept         = 30 * time.Second // a server that loses a read mark closes the connection within this time
+	readKept         = 30 * time.Second // delay before the ping that confirms a read mark; see type read
 	leaveLimit       = 10 * time.Second // for the server to close after goAway
 	tokenTries       = 3                // tokens refused in a row
 	renewPause       = time.Second      // between two renewals of a token

@@ -39,7 +39,9 @@ type lane struct {
 	tries    int
 	queued   bool // in outbox.runnable
 	sealing  bool // it waits for the cipher
-	stalled  bool // the lane was last blocked by a quarantine or a full mailbox, or has long been unavailable
+	// stalled is updated on each retryable refusal. It is set if the mailbox is full, if the refusal is for a quarantine,
+	// or if the conversation is still unavailable after stalledAfter tries.
+	stalled  bool
 	full     bool // the recipient's mailbox was full, and has accepted nothing since
 	accepted bool // the last answer on this connection was "sent"
 	// ahead is set while the last message sent has a payload for each device. The next waits for an
@@ -487,7 +489,8 @@ func (o *outbox) report(e *entry, frame *clientpb.ServerFrame) {
 	o.settledEvent(e, result)
 }
 
-// describe sets Local or Rewritten. The server may not rewrite an encrypted message.
+// describe sets r.Local for an encrypted message, or r.Rewritten for a plaintext message whose payload the server has
+// rewritten. The server may not rewrite an encrypted message.
 func (r *Result) describe(s *clientpb.Send) {
 	if r.Encrypted {
 		r.Local = s.ProtoReflect().GetUnknown()

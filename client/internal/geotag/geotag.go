@@ -65,7 +65,7 @@ func Strip(data io.ReaderAt, size int64) (io.ReaderAt, error) {
 	return f, f.err
 }
 
-// sortBlanks sorts the blanks, and refuses blanks that overlap.
+// sortBlanks sorts f.blanks by offset and drops empty ranges. If two ranges overlap, the file fails with ErrCannotStrip.
 func (f *file) sortBlanks() {
 	f.blanks = slices.DeleteFunc(f.blanks, func(b blank) bool { return b.from == b.to })
 	slices.SortFunc(f.blanks, func(a, b blank) int { return cmp.Compare(a.from, b.from) })

@@ -8,7 +8,7 @@ import (
 // tagBytes at either end of a recording are searched for a location's tag.
 const tagBytes = 1 << 20
 
-// Parts of the patterns below, which match the results of upperText.
+// These constants are parts of the regular expressions below, which are matched against the output of upperText.
 const (
 	placeWord = `(LOCATION|LATITUDE|GPSCOORD|GPSPOSITION)`
 	nameChars = `[\w .:/-]*`
@@ -30,8 +30,8 @@ var (
 	// textTrack finds the CodecID of a Matroska track of subtitles or metadata, where dashboard cameras write their route.
 	textTrack = regexp.MustCompile(`(?s)\x86.(S_TEXT/|D_WEBVTT/)`)
 
-	// barePlaceTag is for CAF, which encodes tag names and values alike. It matches a string that consists only of a location
-	// tag's name.
+	// barePlaceTag matches a string that consists only of a location tag's name. It is used for CAF files, which encode tag
+	// names and tag values in the same way.
 	barePlaceTag = regexp.MustCompile(`[\x00-\x1f][^A-Z]?([\w.:/]*[_.:/])?(GPS|GEO){0,2}` + placeWord + `(INATES|[_.:/-][\w.:/-]+)?[\x00-\x1f]`)
 )
 
@@ -49,7 +49,9 @@ func (f *file) hasLocationTag() bool {
 	hasTag := func(text string) bool {
 		return anyPlaceWord.MatchString(text) && (placeTag.MatchString(text) || isCAF && barePlaceTag.MatchString(text))
 	}
-	return hasTag(text) || hasTag(upperText(ends, true)) // a value of one character looks like UTF-16 too
+	// The text is searched both with and without its zero bytes, because a one-character value between two zero bytes can
+	// be mistaken for UTF-16.
+	return hasTag(text) || hasTag(upperText(ends, true))
 }
 
 // upperText returns one character for each byte, with ASCII in upper case. If narrow is set, it drops the zero bytes

@@ -13,7 +13,9 @@ func (m *Machine) hasMissedTimer(l *line) bool {
 
 	timers := m.timersOf(l.Conversation)
 	if setAt >= l.Time && len(timers) > 0 {
-		return false // the change was dated by a wrong clock, so it may be older than the known changes
+		// The timer change is not dated before the message that carries it, so a clock was wrong. The change may really be
+		// older than the known changes.
+		return false
 	}
 	known := lastBefore(timers, l.Time)
 	if known == nil {
@@ -22,7 +24,8 @@ func (m *Machine) hasMissedTimer(l *line) bool {
 	return known.seconds != int64(l.Lifetime.Seconds) && setAt > known.setAt()
 }
 
-// setAt returns when a member set a timer, or 0 if the timer is known only from the server. An adopted timer has no order.
+// setAt returns when a member set a timer, or 0 if the timer is known only from the server. A timer from adoptedTimer
+// has Order 0, and its time is in Lifetime.Time.
 func (l *line) setAt() number {
 	if l.Order == 0 {
 		return number(l.Lifetime.Time)

@@ -14,7 +14,7 @@ func (w *world) timed(text string, seconds uint32, setAt uint64) Message {
 	return m
 }
 
-// The vault must keep exactly what the apps keep, even if its devices missed a timer being turned on and off.
+// The vault must keep exactly the messages that the apps keep, even if its devices missed a timer being turned on and off.
 func TestLifetimesBringMissedTimers(t *testing.T) {
 	w := newWorld(t)
 	phone := w.link()

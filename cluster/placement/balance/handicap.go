@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// Handicap is the set of reasons for which other nodes should lead in a node's place. The replica
-// with the lowest value leads. All nodes derive handicaps from the same heartbeats, so all
-// leaders rank the nodes alike, and no two leaders pass a group back and forth.
+// Handicap is a bit set of the reasons why a node should not lead. The replica whose node has the lowest value leads. All
+// nodes derive handicaps from the same heartbeats, so all leaders rank the nodes alike, and no two leaders pass a Raft
+// group back and forth.
 type Handicap uint8
 
 // The reasons, from the mildest to the worst.

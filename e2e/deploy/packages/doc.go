@@ -1,3 +1,4 @@
-// Package packages installs each SDK's package from `make release` outside the checkout, and talks to the bot
-// in its README. The tests have the build tag deploy, and `make release-check` runs them.
+// Package packages installs each SDK package that `make release` builds into a directory outside the checkout, and
+// exchanges messages with the example bot from that SDK's README. The tests have the build tag deploy, and `make
+// release-check` runs them.
 package packages

@@ -58,7 +58,8 @@ func (a *AbsentUsers) ExpectNothingLost(through *Server) {
 	}
 }
 
-// ExpectTTLByTheClock checks that a short ttl expires a direct message, its sender's copy and a group message.
+// ExpectTTLByTheClock checks that messages with a short ttl expire: a direct message, the sender's copy of that message,
+// and a group message.
 func (a *AbsentUsers) ExpectTTLByTheClock(through *Server) {
 	a.T.Helper()
 	alice := through.GroupDevice(a.T, a.Tokens["alice/1"])

@@ -20,15 +20,15 @@ func NewKeyReader(t *testing.T, flags ...string) KeyReader {
 	return r
 }
 
-// Accounts is a server's backend and its users, each with one device. Its methods take a user's name in place of a
-// token.
+// Accounts makes REST calls as a server's backend or as its users, each of whom has one device. Its methods take a user's
+// name in place of a token.
 type Accounts struct {
 	*Caller
 	T      *testing.T
 	Tokens map[string]string // "backend" has the API key
 }
 
-// NewAccounts makes an API key, and no user yet.
+// NewAccounts creates an API key for the backend. Use Add to create users.
 func NewAccounts(t *testing.T, c *Caller) Accounts {
 	return Accounts{c, t, map[string]string{"backend": c.Server.APIKey()}}
 }
@@ -41,7 +41,7 @@ func (a Accounts) Add(users ...string) {
 	}
 }
 
-// Gets expects a refusal with the given reason, or success if reason is empty.
+// Gets makes a REST call as user. It expects a refusal with the given reason, or success if reason is empty.
 func (a Accounts) Gets(reason, user, call, body string) map[string]any {
 	a.T.Helper()
 	status, out := a.Try(a.T, a.Client(), strings.Replace(call, " ", " /v1", 1), a.Tokens[user], body)
@@ -57,7 +57,8 @@ func (a Accounts) May(user, call, body string) map[string]any {
 	return a.Gets("", user, call, body)
 }
 
-// Writes sends a direct message with these JSON fields, and expects the reason as Gets does.
+// Writes sends a direct message with the given JSON fields. It expects a refusal with the given reason, or success if
+// reason is empty.
 func (a Accounts) Writes(reason, from, to, fields string) map[string]any {
 	a.T.Helper()
 	return a.Gets(reason, from, "POST /messages", fmt.Sprintf(`{"id":%q,"to":{"user":%q},%s}`, NewID(), to, fields))

@@ -18,7 +18,8 @@ import (
 	"time"
 )
 
-// RunOffline runs a command, which must end with the code and print the text.
+// RunOffline runs the rookery binary with args. The command must exit with the given code, and its output must contain
+// want.
 func RunOffline(t *testing.T, code int, want string, args ...string) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), Binary(), args...)
@@ -44,7 +45,7 @@ func (s *Server) Ask(path string, into any) error {
 	return json.NewDecoder(response.Body).Decode(into)
 }
 
-// DiskErrors sums two metrics: whether the log is broken now, and the failed checkpoints.
+// DiskErrors returns the sum of two metrics: the gauge for a broken Raft log, and the number of failed checkpoints.
 func (s *Server) DiskErrors() float64 {
 	s.T.Helper()
 	total := 0.0
@@ -58,7 +59,7 @@ func (s *Server) DiskErrors() float64 {
 	return total
 }
 
-// CtlOutput runs `rookery ctl`, which must succeed, and returns what a script would capture.
+// CtlOutput runs `rookery ctl`, which must succeed, and returns its trimmed standard output.
 func (s *Server) CtlOutput(args ...string) string {
 	s.T.Helper()
 	var faults strings.Builder
@@ -97,7 +98,8 @@ func (s *Server) Operator(args []string) (output string, err error) {
 	return string(out), err
 }
 
-// Restore starts a server that was killed, at its old address, from a backup.
+// Restore restores a backup into a new data directory, and restarts the server there with its old address. The caller must
+// have killed the server.
 func (s *Server) Restore(saved string, flags ...string) {
 	s.T.Helper()
 	data := s.T.TempDir()
@@ -108,7 +110,7 @@ func (s *Server) Restore(saved string, flags ...string) {
 	<-nextEra
 }
 
-// APIKey creates a key as an operator does.
+// APIKey creates an API key with `rookery ctl`, and returns the key.
 func (s *Server) APIKey() string {
 	s.T.Helper()
 	out, err := s.Operator([]string{"api-key", "create", "backend"})
@@ -118,7 +120,7 @@ func (s *Server) APIKey() string {
 	return strings.TrimSpace(out)
 }
 
-// Admin is a client of the admin socket.
+// Admin returns an HTTP client that connects to the admin socket.
 func (s *Server) Admin() *http.Client {
 	socket := s.Args[slices.Index(s.Args, "--admin")+1]
 	return &http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
