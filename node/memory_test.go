@@ -8,7 +8,7 @@ import (
 	"github.com/rookery-im/rookery/node/settings"
 )
 
-// Many cores must not give a node with little memory the loops and buffers of a large one.
+// A node with many cores but little memory must use as few event loops, and as small buffers, as its memory requires.
 func TestSizesFollowTheMemory(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(16))
 	type sizes struct {

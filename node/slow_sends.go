@@ -13,8 +13,8 @@ import (
 )
 
 // sampleWaits records what the loop's shards have waited for since the loop's previous iteration, which ended at
-// idleSince. The loop meant to sleep no longer than `timeout`, so a much longer gap is recorded as a stall of the loop.
-// Timing each Raft proposal instead would wrongly blame the followers for such a stall.
+// idleSince. `timeout` is the longest time for which the loop should have slept, so a much longer gap is recorded as a
+// stall of the loop. Timing each Raft proposal instead would wrongly blame the followers for such a stall.
 func (l *loop) sampleWaits(idleSince time.Time, timeout time.Duration) {
 	previous := l.due.waits
 	if l.polled.Sub(previous) < limits.WaitSampling {

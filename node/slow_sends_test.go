@@ -115,7 +115,7 @@ func (l slowLines) expect(t *testing.T, want string, cause func()) {
 	})
 }
 
-// slowSender is ann, who writes to bob and to a group through one node.
+// slowSender is a test client for the user ann, who sends to bob and to a group through one node.
 type slowSender struct {
 	t            *testing.T
 	node         *Node
@@ -144,7 +144,7 @@ func sendTo(to string) string {
 	return fmt.Sprintf(`{"id":%q,"to":%s,"payload":"aGk="}`, uuid.NewString(), to)
 }
 
-// byREST causes a delay, and sends a message.
+// byREST returns a function that calls delay and then sends a message through the REST API.
 func (s *slowSender) byREST(to string, delay func()) func() {
 	return func() {
 		delay()
@@ -152,7 +152,8 @@ func (s *slowSender) byREST(to string, delay func()) func() {
 	}
 }
 
-// bySocket connects, causes a delay, sends a message, and waits for an answer or the end of the connection.
+// bySocket returns a function that opens a WebSocket, calls delay, sends a message, and waits for a response or for the
+// connection to close.
 func (s *slowSender) bySocket(to string, delay func()) func() {
 	return func() {
 		c, err := net.Dial("tcp", s.node.Addr())
@@ -187,7 +188,7 @@ func textFrame(text string) string {
 	return string(header) + "\x00\x00\x00\x00" + text
 }
 
-// The sender's node blames the right part and the right node, although another node leads the shard.
+// The sender's node must log which stage and which node delayed a send, even though another node leads the shard.
 func TestSlowSendsInACluster(t *testing.T) {
 	t.Parallel()
 	w, lines := &testCluster{t: t}, make(slowLines, 1000)
@@ -243,7 +244,8 @@ func TestSlowSendsInACluster(t *testing.T) {
 		ann.bySocket(ann.group, func() { delaySyncs(followers...) }))
 }
 
-// A slow hook is blamed, whatever its verdict. If a send times out, the part that it was still waiting for is blamed.
+// The log must name a slow hook as the cause, whether the hook allows or denies the message. If a send times out, the
+// log must name the stage that the send was still waiting for.
 func TestSlowSendsThatFail(t *testing.T) {
 	t.Parallel()
 	var verdict atomic.Value
@@ -273,7 +275,7 @@ func TestSlowSendsThatFail(t *testing.T) {
 	lines.expect(t, "cause=hook outcome=permission_denied via=rest !peer", ann.byREST(toBob, func() { verdict.Store(`{"allow":false}`) }))
 	lines.expect(t, "cause=hook outcome=permission_denied via=websocket", ann.bySocket(toBob, func() { verdict.Store(`{"allow":false}`) }))
 
-	// A node that stalls while the hook decides does not blame the hook.
+	// If the node stalls while it waits for the hook, the log must not name the hook as the cause.
 	lines.expect(t, "cause=queue outcome=sent !peer", ann.bySocket(toBob, func() { stallInHook.Store(n) }))
 
 	// A single node has no followers, so none of a slow sync may be counted as replication time.

@@ -10,7 +10,8 @@ import (
 func newUsageMeter(n *Node) *usage.Meter {
 	m := &usage.Meter{
 		Data: n.dir.Path(), Media: n.dir.Media(), Shards: n.shardLoops.scansOfLedShards,
-		MediaBytes: func() int64 { return int64(n.media.Report().GetBytes()) }, // n.media is opened later
+		// n.media is not open yet, so it is read only when MediaBytes is called.
+		MediaBytes: func() int64 { return int64(n.media.Report().GetBytes()) },
 	}
 	for _, l := range n.shardLoops {
 		if !l.light() {

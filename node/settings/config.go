@@ -66,8 +66,9 @@ type Node struct {
 	HelloTimeout time.Duration
 	// Echo enables GET /v1/ws/echo.
 	Echo bool
-	// Registration is "open", "invite", "closed" or "webhook", which asks Webhook. If it is empty,
-	// the mode is "invite". With an external Issuer there is no registration.
+	// Registration is "open", "invite", "closed" or "webhook". In the last mode, Webhook decides who may register. If
+	// Registration is empty, RegistrationMode returns the default. With an external Issuer, the issuer decides who has
+	// an account.
 	Registration string
 	Webhook      Webhook
 	Issuer       Issuer

@@ -57,7 +57,7 @@ func (h Admin) Handle(a *admin.API) {
 	route("DELETE /v1/settings/{name}", h.change)
 }
 
-// List returns the node's settings, without secrets. It needs only Live and Cluster.
+// List returns the node's settings, without secrets. List uses only the fields h.Live and h.Cluster.
 func (h Admin) List() (admin.SettingList, error) {
 	if h.Live.own.Settings == nil {
 		return admin.SettingList{}, errNoTable

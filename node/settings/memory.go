@@ -25,7 +25,7 @@ func (e *Effective) FitMemory(limit int64) {
 	}
 }
 
-// fitsMemory reports whether FitMemory lowers the setting's default.
+// fitsMemory reports whether s is one of the settings whose default FitMemory scales down.
 func (s Setting) fitsMemory() bool {
 	return slices.Contains([]string{"row-cache", "checkpoint-memory", "unread-memory", "unfinished-memory"}, s.Name)
 }

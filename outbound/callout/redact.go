@@ -54,7 +54,8 @@ func Redact(err error) error {
 	return errMalformed
 }
 
-// certificateFault describes an error of package x509, whose own text quotes names from the certificate.
+// certificateFault describes an error of package x509 without using the error's text, which quotes names from the
+// certificate.
 func certificateFault(err error) string {
 	if _, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
 		return "is signed by an unknown authority"

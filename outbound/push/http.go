@@ -88,7 +88,8 @@ func (a answer) result(reason string) Result {
 	return Result{Outcome: Refused, Err: err}
 }
 
-// unanswered classifies the error of a request. It removes the URL, which holds the device's secret, and any quoted response.
+// unanswered returns the Result for a request that failed without a valid response. It redacts the error, which may
+// quote the response or the URL. The URL contains the device's secret.
 func unanswered(err error) Result {
 	err = callout.Redact(err)
 	if errors.Is(err, errPrivate) || errors.Is(err, errHTTP) {

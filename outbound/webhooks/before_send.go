@@ -176,7 +176,8 @@ func (h *BeforeSend) call(e envelope) (a answer, err error) {
 	case json.Unmarshal(body, &verdict) != nil || verdict.Allow != true && verdict.Allow != false:
 		return a, errors.New(`the answer is not a JSON object with "allow": true or false`)
 	}
-	if json.Unmarshal(body, &a) != nil { // the decoder's error can quote a value
+	// The decoder's error is not returned, because it can quote a value from the response.
+	if json.Unmarshal(body, &a) != nil {
 		return a, errors.New(`in the hook's response, "payload" is not a base64 string, or "reason" is not a string`)
 	}
 	return a, nil

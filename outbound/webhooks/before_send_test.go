@@ -105,8 +105,8 @@ func TestOnlyKeysAreExempt(t *testing.T) {
 	}
 }
 
-// A message that may carry encryption keys is delivered without the hook's approval. It must be marked, so that the
-// recipient does not display it.
+// A message that may carry encryption keys is delivered without the hook's approval. Such a message must be marked, so
+// that the recipient does not display it.
 func TestUncheckedKeysAreMarked(t *testing.T) {
 	for _, c := range []struct{ to, payload, answer, want string }{
 		{"bob", "\xE2\xEE\x04", "down", "*key"},

@@ -222,7 +222,7 @@ func (d *Dir) Close() error {
 	return nil
 }
 
-// checkDisk refuses a directory whose disk is not mounted, regardless of what exists at its path.
+// checkDisk returns an error if the directory's disk is not mounted, even if something exists at path.
 func checkDisk(path string) error {
 	if err := mounts.Check(path); err != nil {
 		return fmt.Errorf("%w: %w", ErrMissing, err)

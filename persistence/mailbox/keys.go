@@ -46,7 +46,7 @@ const (
 const (
 	Job      Kind = 'j' // queue 1, number 8: Job; no key is written twice
 	JobQueue Kind = 'q' // queue 1: JobQueueRow
-	JobIndex Kind = 'I' // JobIndexPrefix, number 8: empty
+	JobIndex Kind = 'I' // key suffix: JobIndexPrefix, then an 8-byte number; the value is empty
 )
 
 // JobIndexPrefix returns the prefix that selects the index rows of one message's events in a queue. In a key, the

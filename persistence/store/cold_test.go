@@ -34,7 +34,7 @@ func keepUser(c *Cache, user int) {
 func TestColdPartKnowsWhatItKnewWarm(t *testing.T) {
 	const users = 3 * manyUsers
 	c := cacheOfUsers(t, testCacheBytes)
-	c.s.empty = false // otherwise the store would answer every read
+	c.s.empty = false // an empty store would answer every read without the cache
 	for user := range users {
 		keepUser(c, user)
 	}

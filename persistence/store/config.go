@@ -55,7 +55,7 @@ type Config struct {
 
 	MemTableBytes int64 // of each of Badger's memtables; default 32 MiB
 	CacheBytes    int   // of the Cache; DefaultCacheBytes
-	// SmallMemTables saves memory at the cost of more compactions. It may differ from one Open to the next.
+	// SmallMemTables saves memory at the cost of more compactions. A store may be reopened with a different value.
 	SmallMemTables bool
 
 	freeBytes func(dir string) (int64, error) // the function of that name, but in tests

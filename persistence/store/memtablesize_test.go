@@ -9,7 +9,7 @@ import (
 
 // A node may restart with less memory after a crash. Badger ends the process if a log overflows the memtable into which it is replayed.
 func TestSmallMemTablesOpenAfterACrashWithLargeOnes(t *testing.T) {
-	const rows = 14 // about 14 MiB, which no small memtable holds
+	const rows = 14 // about 14 MiB, which is more than fits into a small memtable
 	write := func(s *Store, name string) {
 		for i := range rows {
 			s.Put(key("%s%d", name, i), make([]byte, limits.RowBytes))

@@ -63,7 +63,7 @@ func (s *Store) SampleTables(ctx context.Context, visit func(key []byte, bytes i
 					visit(y.ParseKey(block.KeyBytes()), int64(block.Len()))
 				}
 			}
-			_ = t.DecrRef() // as in pager.eachTable
+			_ = t.DecrRef() // the error is ignored for the same reason as in pager.eachTable
 		}
 	}
 }

@@ -127,8 +127,8 @@ func openStore(cfg Config) (*Store, error) {
 	}
 	// A crash left a log that may overflow a small memtable, or more logs than Badger's flush queue holds. With too
 	// many logs, Badger's Open would deadlock: Open waits for a flush, the flush waits for a compaction, the compaction
-	// waits for the guard, and the guard waits for Open. So first flush the logs by opening the store temporarily, with
-	// full-size memtables and a queue that is long enough.
+	// waits for the guard (see guard.go), and the guard waits for Open. So first flush the logs by opening the store
+	// temporarily, with full-size memtables and a queue that is long enough.
 	flushing := cfg
 	flushing.SmallMemTables = false
 	s, err := openBadger(flushing, max(len(logs), memTables))

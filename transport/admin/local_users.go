@@ -25,7 +25,7 @@ type ownerLookup func(source, destination netip.AddrPort) (uid int, err error)
 // can read that token.
 //
 // Health probes and metrics need no token. Requests from other machines are also admitted, because they can arrive only
-// if the operator has exposed the address. The node must already be listening on the address bound.
+// if the operator has exposed the address. The node must already be listening on the address that is passed as `bound`.
 func RefuseOtherUsers(next http.Handler, bound net.Addr, data string, log *slog.Logger) http.Handler {
 	return ownerLookup(socketOwner).refuseOtherUsers(next, bound, data, log)
 }

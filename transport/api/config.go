@@ -89,7 +89,7 @@ type Config struct {
 	// Mode of registration. Default: Open, which an external issuer requires; accounts
 	// are then created at first login.
 	Mode Mode
-	// Invites is needed in mode Invite.
+	// Invites is required if Mode is Invite.
 	Invites accounts.Invites
 	// Registrar is needed in mode Webhook.
 	Registrar Registrar

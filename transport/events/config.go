@@ -30,7 +30,7 @@ type Hello struct {
 	After     uint64        // the seq after which the stream begins, or 0
 	Heartbeat time.Duration // as requested, or 0
 
-	// Set by Serve.
+	// Serve sets the following fields.
 	From   netip.Addr
 	Client string // the User-Agent
 }

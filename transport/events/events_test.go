@@ -39,7 +39,7 @@ type world struct {
 	giveUp   []time.Duration
 	trace    []string
 	hellos   map[uint64]Hello
-	lastCode uint16                   // of Closed
+	lastCode uint16                   // the close code of the last call to Closed
 	answer   func(id uint64, h Hello) // what the sessions do when a stream opens
 	expires  time.Duration
 }

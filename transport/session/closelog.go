@@ -16,7 +16,7 @@ type closeLog [closeKinds]struct {
 }
 
 const (
-	anonymousClose = iota // without a valid token
+	anonymousClose = iota // the client had not authenticated
 	everydayClose         // the client has left, or lost its network
 	otherClose
 	closeKinds
@@ -69,8 +69,8 @@ func (g *Gateway) NoteClose(conn uint64, code uint16, cause string) {
 	}
 }
 
-// noteClose records the first cause for which a session ends. The user is passed separately,
-// because a refused session never has its user set.
+// noteClose records why a session ends, unless a cause is already recorded. The user is passed separately, because a
+// refused session never has its user set.
 func (g *Gateway) noteClose(s *session, user string, device uint32, code uint16, cause string) {
 	if s.closeNoted {
 		return

@@ -15,8 +15,8 @@ import (
 // struct is kept small and free of pointers.
 type peer struct {
 	address [16]byte // zero on a Unix socket
-	opened  uint32   // see env.seconds
-	client  uint32   // see clientNames
+	opened  uint32   // when the connection opened, as returned by env.seconds
+	client  uint32   // the number of the client's name in clientNames
 }
 
 // seconds returns the number of seconds from the Gateway's start to its last reading of the clock.
@@ -26,7 +26,7 @@ func (e *env) newPeer(from netip.Addr) peer { return peer{address: from.As16(), 
 
 // AppendConnection appends a description of an open connection, if the connection has a session. It wakes no session.
 func (g *Gateway) AppendConnection(list []observe.Connection, conn uint64) []observe.Connection {
-	if len(list) == 0 { // once per batch
+	if len(list) == 0 { // read the clock only once per batch
 		g.readClock()
 	}
 	c, ok := g.table.describe(conn)
@@ -87,7 +87,7 @@ func (c *clientNames) set(p *peer, name string) {
 	if p.client = c.numbers[name]; p.client == 0 {
 		var entry *clientName
 		p.client, entry = c.entries.Take()
-		entry.text = strings.Clone(name) // the name may be part of a large frame
+		entry.text = strings.Clone(name) // copy the name, so that it does not keep a large frame in memory
 		c.numbers[entry.text] = p.client
 	}
 	c.entries.At(p.client).sessions++

@@ -6,7 +6,7 @@ import (
 	"github.com/rookery-im/rookery/internal/domain/slowsend"
 )
 
-// UseSlowSends reports slow sends to r.
+// UseSlowSends makes the Gateway report slow sends to r.
 func (g *Gateway) UseSlowSends(r *slowsend.Recorder) { g.slowSends = r }
 
 // noteIfSlow reports a send that has just finished, if the send was slow.

@@ -1,7 +1,10 @@
 import { readFileSync } from "node:fs";
 import type { Plugin } from "vite";
 
-/** Gives the bundled SDK the project's version, as deploy/release/npm does for the package. */
+/**
+ * A build plugin that writes the project's version into the bundled SDK. deploy/release/npm does the same for the npm
+ * package.
+ */
 export function projectVersion(): Plugin {
   const version = readFileSync(new URL("../../internal/version/VERSION", import.meta.url), "utf8").trim();
   return {

@@ -42,7 +42,7 @@ func TestFaultBreaksTheArchive(t *testing.T) {
 	}
 }
 
-// brokenConnection fails as net/http's response does when the client has hung up.
+// brokenConnection is a ResponseWriter whose writes fail as they do in net/http after the client has disconnected.
 type brokenConnection struct{ http.ResponseWriter }
 
 func (brokenConnection) Write([]byte) (int, error) {

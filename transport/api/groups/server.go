@@ -80,5 +80,6 @@ func actAsOwner(g *groupCall) *nodepb.Fault {
 		}
 		end = page.GetEnd()
 	}
-	return nil // the group refuses the call: its owner has just changed, or it is closed
+	// No owner was found, because the owner has just changed or the group is closed. The group will refuse the call.
+	return nil
 }

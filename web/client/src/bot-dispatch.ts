@@ -12,7 +12,7 @@ import type { ClientEvent, ConnectionState, Conversation, GroupTimer, IncomingEv
 const conversationsAtOnce = 16;
 /** The most events that are taken, from the oldest unfinished one on. */
 const eventsAhead = 256;
-/** A message that takes longer than this moves to the store if it blocks other messages. */
+/** If a message is still unfinished after this many milliseconds and blocks other messages, it moves to the store. */
 const slowTask = 5000;
 const tick = 1000;
 /** For a server whose welcome has none. */
@@ -36,7 +36,7 @@ export interface BotParts {
   queue: Queue;
   handler: (message: BotMessage) => unknown;
   timeout: number;
-  /** Makes the inbox offer its events again. */
+  /** Makes the inbox call `offer` again with its pending events. */
   wake: () => void;
   log: Log;
   stop: AbortController;
@@ -78,10 +78,10 @@ export class Bot implements Handler {
   }
 
   /**
-   * A stored message remains unacked until a later message is done, or until the missing acks would block the bot. The
-   * delay protects a bot whose handler fails for all messages: if the bot is redeployed without its store, the server
-   * delivers the messages again. A client that uses encryption lacks this protection, because it has already acked the
-   * messages.
+   * A stored message remains unacked until a later message is done, or until so many messages are unacked that they
+   * would block the bot. The delay protects a bot whose handler fails for all messages: if the bot is redeployed
+   * without its store, the server delivers the messages again. A client that uses encryption lacks this protection,
+   * because it has already acked the messages.
    */
   offer(events: StoredEvent[]): StoredEvent | undefined {
     const { client, queue } = this.#parts;
@@ -161,7 +161,10 @@ export class Bot implements Handler {
     return (this.#steps = this.#steps.then(() => this.#ended || step()).catch((e: unknown) => this.#parts.log.thrown("the bot's store has failed", e)));
   }
 
-  /** Starts the tasks that are due, stores the tasks that must wait, and lets the inbox ack. */
+  /**
+   * Starts the tasks that are due, stores the tasks that must wait, and wakes the inbox so that it can ack finished
+   * messages.
+   */
   #passTurn(): void {
     const { queue, stop, wake } = this.#parts;
     while (!stop.signal.aborted && this.#running.size < conversationsAtOnce) {
@@ -201,7 +204,8 @@ export class Bot implements Handler {
       await queue.expire(this.#serverTime, [task]);
       if (stop.signal.aborted || task.isDone) return;
       const began = Date.now();
-      const replies = isMailboxFull ? [] : await this.#attempt(task); // otherwise the replies would pile up in the outbox
+      // Skip the handler while the recipient's mailbox is full, because its replies would accumulate in the outbox.
+      const replies = isMailboxFull ? [] : await this.#attempt(task);
       if (this.#ended) return;
       if (!replies) return queue.succeed(task, began);
       if (!stop.signal.aborted) await queue.fail(task, replies, succeededAt, client.state.timeToLiveMs ?? defaultTimeToLive);

@@ -15,22 +15,26 @@ const capacity = 64 << 20;
  * Each stored message counts as at least this many bytes, so the queue's capacity also limits the number of messages.
  */
 const smallestSize = 4 << 10;
-/** How many changes of a direct chat's timer are kept. */
+/** The maximum number of timer changes that are stored for each direct chat. */
 const timersKept = 16;
 const [shortestBackoff, longestBackoff] = [1000, 900_000];
 /**
- * A poison message is one for which the handler always fails. It looks like an outage until the handler succeeds for
- * another message. Without such a success, a message counts as poison once it has been failing for this long.
+ * A poison message is one for which the handler always fails. The queue cannot tell a poison message from an outage
+ * until the handler succeeds for another message. If no other message succeeds, a message counts as poison once it has
+ * been failing for this many milliseconds.
  */
 const longestHold = 3_600_000;
-/** A full queue may drop a message that has been failing for this long, if other messages succeed after that time. */
+/**
+ * A full queue may drop a message if the handler succeeded for another message at least this many milliseconds after
+ * the message first failed.
+ */
 const poisonRetention = 86_400_000;
 
 interface Saved {
   message: Message;
   /**
-   * The ids of the replies already sent. They are stored because a retry can come after the server has forgotten these
-   * ids, and would then send duplicates.
+   * The ids of the replies already sent. The server may have forgotten these ids by the time of a retry, so the bot
+   * stores them to avoid sending duplicates.
    */
   replies: string[];
   /** The time of the first failure. */
@@ -40,15 +44,15 @@ interface Saved {
 }
 
 export interface Task extends Saved {
-  /** Keys sort in the order of arrival. */
+  /** The task's key in the store. Keys sort in the order of arrival. */
   key: string;
-  /** 0 unless the task is stored. */
+  /** The number of bytes of the queue's capacity that the task uses, or 0 if the task is not stored. */
   size: number;
   arrivedAt: number;
-  /** The latest failure since the bot started. */
+  /** The time of the latest failure since the bot started. */
   failedAt?: number;
   dueAt: number;
-  /** Counted since the bot started. */
+  /** The number of times that the handler has been called for this task since the bot started. */
   attempts: number;
   /** The task has left the queue. */
   isDone?: boolean;
@@ -58,7 +62,7 @@ export interface Task extends Saved {
   isPassed?: boolean;
   /** The message itself seems to have caused the last failure, rather than an outage. See `mayPass`. */
   isPoison?: boolean;
-  /** See `poisonRetention`. */
+  /** A full queue may drop this task. See `poisonRetention`. */
   isExpendable?: boolean;
 }
 
@@ -86,7 +90,7 @@ export class Queue {
   readonly #tasks = new Map<Conversation, Task[]>();
   /** The tasks that are not stored, in the order of arrival. */
   readonly #unstored = new Set<Task>();
-  /** The identities of the messages loaded from the store. The server redelivers any that are unacked. */
+  /** The identities of the messages loaded from the store. The server redelivers these messages if they are unacked. */
   readonly #restored = new Set<string>();
   /** The size of each sender's stored messages. */
   readonly #sizes = new Map<string, number>();
@@ -115,14 +119,18 @@ export class Queue {
     const identity = identityOf(message);
     if (this.#restored.has(identity)) return this.#of(message.conversation).find((task) => identityOf(task.message) === identity);
     const head = this.#headOf(message.conversation);
-    if (head?.failedAt !== undefined) head.dueAt = head.failedAt + shortestBackoff; // the outage may have ended
+    // Retry soon, because the outage may have ended.
+    if (head?.failedAt !== undefined) head.dueAt = head.failedAt + shortestBackoff;
     this.#count++;
     const task = this.#insert({ message, replies: [] });
     this.#unstored.add(task);
     return task;
   }
 
-  /** Returns a task that is due, preceded by the failing task, if any, that is queued ahead of it. The conversations take turns. */
+  /**
+   * Returns the next tasks to run: a task that is due and, before it, the failing task that is queued ahead of it, if
+   * any. The conversations are served in round-robin order.
+   */
   next(mayStart: (first: Task) => boolean): Task[] | undefined {
     for (const [conversation, tasks] of this.#tasks) {
       const head = this.#headOf(conversation);
@@ -178,7 +186,8 @@ export class Queue {
       const size = await this.#write(task);
       this.#unstored.delete(task);
       if (!task.isDone) this.#resize(task, size);
-      if (task.isDone || task.isDeleted) await this.#remove(task, true); // either flag may have been set during the write
+      // isDone or isDeleted may have been set during the write.
+      if (task.isDone || task.isDeleted) await this.#remove(task, true);
     }
   }
 
@@ -269,9 +278,9 @@ export class Queue {
   }
 
   /**
-   * First considers the sender whose messages take the most space. If they fill at least 10% of the queue and include a
-   * poison message, drops that sender's newest message, so that a flood evicts no other sender's messages. Otherwise
-   * drops the oldest task that has `isExpendable` set.
+   * Drops stored messages until the queue has room, and reports whether it succeeded. If the sender who uses the most
+   * space fills at least 10% of the queue and has a poison message, that sender's newest message is dropped, so that a
+   * flood evicts no other sender's messages. Otherwise the oldest task with `isExpendable` set is dropped.
    */
   async #makeRoom(): Promise<boolean> {
     while (this.size >= capacity) {

@@ -32,7 +32,7 @@ export function refusalOf(e: wire.Error): Problem {
   return problem(e.code, e.message, { reason: e.reason, retryable: e.retryable, retryAfterMs: e.retryAfterMs });
 }
 
-/** Returns the fields that a channel's post never has. */
+/** Returns the fields that only a message from the mailbox has. For a channel's post, returns an empty object. */
 export function mailboxFieldsOf(m: wire.Deliver | wire.Post): { expires?: number; firstDevice?: number } {
   return "expires" in m ? present({ expires: stampOf(m.expires).time, firstDevice: m.firstDevice }) : {};
 }

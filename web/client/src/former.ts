@@ -19,8 +19,8 @@ interface NewDevice extends DeviceName {
 export interface Former extends DeviceName {
   reason?: string;
   /**
-   * The last tokens, kept unless the device is known to be unlinked. They are used to ask the server whether the device
-   * was unlinked later, in which case its chats are erased.
+   * The device's last tokens, which are kept unless the device is known to be unlinked. The client uses them to ask the
+   * server whether the device has been unlinked since. If so, the client erases the device's chats.
    */
   token?: string;
   refreshToken?: string;

@@ -61,7 +61,10 @@ function codeOf(token: string): string {
 export class Groups {
   readonly #login: Login;
   readonly #cipher: CipherPort;
-  /** Without this wait, a change to the members or the settings would overtake the user's messages, and change who receives them. */
+  /**
+   * Waits for the user's earlier messages to a group. Otherwise a change to the members or the settings could overtake
+   * those messages, and change who receives them.
+   */
   readonly #awaitEarlier: (group: string) => Promise<void>;
 
   constructor(login: Login, cipher: CipherPort, awaitEarlier: (group: string) => Promise<void>) {

@@ -10,7 +10,7 @@ export interface Peer {
   group?: string;
 }
 
-/** `time` is decimal. */
+/** `time` is an integer, written as a decimal string. */
 export interface MachineLifetime {
   seconds?: number;
   time?: string;

@@ -60,7 +60,11 @@ interface Lane {
   failures: number;
   /** Set if the last answer on this connection was `sent`. */
   accepted?: boolean;
-  /** Set if the conversation was last blocked by a quarantine, or has long been unavailable. In a bot, a full mailbox counts too. */
+  /**
+   * The error that stalls the conversation. It is set if the last failure was a quarantine, or if the conversation has
+   * been unavailable for more than `stalledAfter` failures. In a bot, it is also set if the recipient's mailbox is
+   * full.
+   */
   stalled?: Problem;
   /** Set while the cipher works on the first waiting message. It ends the cipher's wait for the server. */
   sealing?: AbortController;

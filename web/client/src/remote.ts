@@ -9,7 +9,10 @@ import { tabVersion } from "./tab-lock.js";
 
 const finishedKept = 256;
 
-/** A call without `versioned` cancels the earlier call with the same id. */
+/**
+ * A request to run an encryption operation in another tab. A call without the field `versioned` cancels the earlier
+ * call with the same id.
+ */
 export interface CipherCall {
   type: "cipher";
   id: string;

@@ -17,14 +17,21 @@ export type Pieces = Iterable<string> | AsyncIterable<string>;
 export interface BotMessage extends Message {
   /** Set if the content has the type `text`. */
   text?: string;
-  /** Aborts when the handler times out or the bot stops. Pass it to whatever the handler waits for. */
+  /** Aborts when the handler times out or the bot stops. Pass this signal to any operation that the handler awaits. */
   signal: AbortSignal;
   /**
-   * Sends to the message's conversation, and resolves once the server has it. Pieces are shown as a draft, and then sent as one text, which must not be blank.
-   * The id is derived from the message and the number of earlier replies, so a retried handler sends nothing twice.
-   * A reaction applies to the message. Other content quotes it only with the option `replyTo`.
-   * A direct reply goes only to the account that has sent the message, and never to a new account with the same user id.
-   * If the mailbox is full or the conversation remains unavailable, the reply stays queued, and resolves with the `order` 0.
+   * Sends a reply to the message's conversation, and resolves once the server has accepted the reply.
+   *
+   * If `answer` is a stream of `Pieces`, the pieces are shown as a draft, and then sent as one text, which must not be
+   * blank. A reaction applies to the incoming message. Other content quotes that message only with the option
+   * `replyTo`.
+   *
+   * The reply's id is derived from the message and the number of earlier replies, so a retried handler sends nothing
+   * twice. A direct reply is delivered only to the account that sent the message, and never to a new account with the
+   * same user id.
+   *
+   * If the recipient's mailbox is full or the conversation remains unavailable, the reply stays queued, and the promise
+   * resolves with a message whose `order` is 0.
    */
   reply(answer: Content | string | Pieces, options?: Omit<SendOptions, "id">): Promise<Message>;
 }
@@ -114,17 +121,22 @@ export class Attempt {
   async #send(answer: Content | string | Pieces, options: SendOptions & { id: string }): Promise<Message> {
     checkSendOptionNames(options); // before a draft shows the text
     const { conversation, from, firstDevice = 1, id: replyTo } = this.#message;
-    const pin = { [knownDevice]: isGroup(conversation) ? 0 : from.device || firstDevice }; // a backend's message is from device 0
+    // A backend's message is from device 0, so `firstDevice` identifies the sender's account instead.
+    const pin = { [knownDevice]: isGroup(conversation) ? 0 : from.device || firstDevice };
     const isRepeat = this.#leftOut.includes(options.id);
     const content = isPieces(answer) ? await this.#stream(answer, isRepeat ? undefined : (text) => this.#sender.draft(conversation, options.id, text, pin)) : answer;
-    this.#cancelled.signal.throwIfAborted(); // a later attempt may have replied since
+    // A cancelled attempt must not send, because a later attempt may already have replied.
+    this.#cancelled.signal.throwIfAborted();
     this.hasRepeated ||= isRepeat;
     if (isRepeat) return withoutOrder(this.#sender, conversation, options.id, content);
     const reacts = typeof content === "object" && content?.type === "reaction";
     return this.#sendOrLeaveQueued(content, { ...(reacts && { replyTo }), ...options, ...pin });
   }
 
-  /** Does not wait for a stalled conversation, so that the handler can serve other conversations. */
+  /**
+   * Sends a reply. If the conversation is stalled, resolves early and leaves the reply queued, so that the bot can
+   * serve other conversations.
+   */
   async #sendOrLeaveQueued(content: Content | string, options: SendOptions & { id: string }): Promise<Message> {
     const [{ conversation }, { id }] = [this.#message, options];
     let isRefused = false;

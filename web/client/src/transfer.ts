@@ -18,7 +18,10 @@ const largestPart = 8 << 20;
 /** An unfinished upload is on one node only. After this many failures in a row the client starts another. */
 const lostAfter = 4;
 
-/** Retries an attempt until it succeeds, fails permanently, or stops increasing `progress`. */
+/**
+ * Calls `attempt` until it succeeds, fails permanently, or fails `mostFailures` times without an increase in
+ * `progress`.
+ */
 export async function persist<T>(attempt: () => Promise<T>, signal?: AbortSignal, progress = (): number => 0): Promise<T> {
   for (let failures = 0, furthest = 0; ; ) {
     try {

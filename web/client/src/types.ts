@@ -86,7 +86,7 @@ export type Protection = "encrypted" | "unverified" | "downgraded" | "unreadable
 export interface Lifetime {
   /** 0 if the timer was turned off. */
   seconds: number;
-  /** The clock of the message that set the timer. Without it, `seconds` applies only to this message. */
+  /** The clock of the message that set the timer. If `clock` is absent, `seconds` applies only to this message. */
   clock?: string;
 }
 
@@ -108,7 +108,10 @@ export interface Message extends Stamp {
   removedBy?: string;
   /** The end of the `ttlSeconds` that the sender has chosen, in the form of `time`. A message from the history has none. */
   expires?: number;
-  /** Reports a timer that this device may have missed. A message from the server's history has no lifetime. */
+  /**
+   * The disappearing timer at the time of this message, in case this device missed a timer change. A message from the
+   * server's history has no `lifetime`.
+   */
   lifetime?: Lifetime;
   /**
    * Set in a direct message from a backend, if an earlier account had the sender's user id. It is the number of the

@@ -62,12 +62,16 @@ async function hasUnsavedMessages(store: Store): Promise<boolean> {
   return (await listKeys(store, keys.cipher)).some((key) => /^e2ee\/[^/]+\/\d+\/m\/vault\/pending\//.test(key));
 }
 
-/** A message that is stuck must not keep an admin from banning someone. */
+/**
+ * The longest time that `awaitEarlier` waits. The wait is limited so that a stuck message cannot keep an admin from
+ * banning someone.
+ */
 const earlierWaitMs = 10_000;
 
 /** Waits for the results of the messages that the user has sent to a conversation so far. */
 export async function awaitEarlier(client: { readonly outbox: Outgoing[] }, to: string): Promise<void> {
-  // A held message moves to the outbox, so the outbox is read last.
+  // Read the held messages first and the outbox last, so that a message that moves to the outbox in between is not
+  // missed.
   const unsent = async (): Promise<string[]> => [
     ...((await heldIds.get(client)?.(to).catch(() => undefined)) ?? []),
     ...client.outbox.filter(({ conversation }) => conversation === to).map(({ id }) => id),

@@ -1,2 +1,2 @@
-/** The version of this package. A release and the web app's build replace the number with the project's version. */
+/** The version of this package. The release build and the web app's build replace "0.0.0" with the project's version. */
 export const version: string = "0.0.0";

@@ -1,4 +1,5 @@
-// The Go SDK must treat each file in the same way, and runs the same table. The table's header explains the format.
+// Tests how the SDK treats location data in files, from a table of cases. The Go SDK runs the same table, and must
+// treat each file in the same way. The table's header explains the format.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

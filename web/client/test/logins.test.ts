@@ -1,4 +1,5 @@
-// The Go SDK must handle a revoked login in the same way, and runs the same table. The table's header explains the format.
+// Tests how the SDK handles a revoked login, from a table of cases. The Go SDK runs the same table, and must behave in
+// the same way. The table's header explains the format.
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
@@ -36,12 +37,12 @@ function reportOf({ code, reason }: { code?: string; reason?: string } = {}): st
 async function run(t: TestContext, steps: string[], user: string, server: Server, elsewhere: Server): Promise<string[]> {
   const store = memoryStore();
   let device: Credentials;
-  let newest: Credentials; // the last of the devices that have evicted this one
+  let newest: Credentials; // the last device that was linked in order to evict `device`
   let client: Client | undefined;
   let restore: () => Promise<void>;
   let [source, proxyStatus, report] = ["", 0, ""];
-  // `start` resets these. `failures` counts the token source's calls that gave no valid token. Without a token source,
-  // it counts the responses that the proxy gave in place of the server.
+  // `start` resets these three variables. `failures` counts the token source's calls that gave no valid token. Without
+  // a token source, it counts the responses that the proxy gave in place of the server.
   let [asked, failures, isElsewhere] = [false, 0, false];
   t.after(() => client?.close());
 
@@ -51,7 +52,9 @@ async function run(t: TestContext, steps: string[], user: string, server: Server
   async function tokenSource(): Promise<string> {
     const token = source === "works" && (await newToken().catch(() => undefined));
     if (!token || isElsewhere) failures++;
-    if (failures > 1) return new Promise(() => undefined); // otherwise this attempt could outlast the client, and be counted for the next client
+    // After the first failure, never resolve. Otherwise this attempt could outlast the client, and be counted for the
+    // next client.
+    if (failures > 1) return new Promise(() => undefined);
     if (token) return token;
     if (source === "babbles") return "Not Found";
     if (source === "repeats") return device.token;
@@ -92,7 +95,7 @@ async function run(t: TestContext, steps: string[], user: string, server: Server
     client = undefined;
   }
 
-  /** Waits for a step, and then until an open client has closed. */
+  /** Waits for `step`. If there is a client, also waits until the client has closed, and records its error in `report`. */
   async function ending(step: unknown): Promise<void> {
     await step;
     if (client) report = await until("the client to close", () => (client?.state.status === "closed" ? reportOf(client.state.error) : ""));

@@ -9,7 +9,10 @@ type Query = Record<string, string>;
 const filters = { user: "User", address: "Address", node: "Node" };
 const peerColumns = ["User", "Device", "Node", "Address", "Client", "Transport", "Age"];
 
-/** Queries only on request, because each node iterates over all its connections to respond. */
+/**
+ * Lists connections only when the operator submits the form, because each node must iterate over all its connections to
+ * respond.
+ */
 export function Connections() {
   const [query, setQuery] = useState<Query>();
 

@@ -17,7 +17,7 @@ function health(): { tone: Tone; word: string; text: string } {
   return { tone: word === "OK" ? "good" : word === "UNAVAILABLE" ? "bad" : "warn", word, text };
 }
 
-/** The server writes for a terminal, where backticks mark a command. */
+/** Renders text from the server, showing each part in backticks as code. The server uses backticks to mark commands. */
 function Prose({ text }: { text: string }) {
   return <span>{text.split(/`([^`]*)`/).map((part, i) => (i % 2 ? <code key={i}>{part}</code> : part))}</span>;
 }

@@ -16,7 +16,10 @@ interface Measured {
   unanswered: Failure[];
 }
 
-/** Measures only on request, because a measurement makes each node run a garbage collection and read its store. */
+/**
+ * Measures usage only when the operator asks, because a measurement makes each node run a garbage collection and read
+ * its store.
+ */
 export function Usage() {
   const [result, setResult] = useState<Result<Measured> & { time: number }>();
   const [measuring, setMeasuring] = useState(false);

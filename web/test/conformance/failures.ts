@@ -62,7 +62,7 @@ after(async () => {
   await rm(folder, { recursive: true, force: true });
 });
 
-/** Sends a text that the handler must get, and returns its id. */
+/** Sends a text to the bot, records that the bot's handler must receive the text, and returns the message's id. */
 async function ask({ bot }: Cast, { client }: User, text: string, group?: string): Promise<string> {
   const { id } = await client.send(group ?? bot.user, text);
   bot.ledger.expectMessage({ id, from: client.user, conversation: group ?? client.user, encrypted: false, text });
@@ -114,14 +114,16 @@ step("a reply that can never be sent ends its message, with one line in the log"
   const logged = cast.bot.stderr.length;
   await expectDropped(cast, await ask(cast, cast.ann, "announcement", group));
   const lines = cast.bot.stderr.slice(logged).trim().split("\n");
-  assert.equal(lines.filter((line) => !line.endsWith(" im.rookery")).length, 1); // the JVM puts a heading above each line
+  // On the JVM, each log line is preceded by a header line, which is not counted.
+  assert.equal(lines.filter((line) => !line.endsWith(" im.rookery")).length, 1);
 });
 
 step("a user whose mailbox is full does not stop the bot", async (cast) => {
   const script = await signUp(`${cast.sdk}-script`, { fetches: false });
   for (let i = 0; i < 9; i++) await ask(cast, script, "x".repeat(60_000)); // the last answer exceeds the bot's share of the mailbox
   await cast.bot.logged(script.client.user, "delayed", "mailbox");
-  await Promise.all(Array.from({ length: 20 }, (_, i) => script.client.send(cast.bot.user, `more ${i}`))); // the handler must not get these
+  // The handler must not receive these messages, because their sender's mailbox is full.
+  await Promise.all(Array.from({ length: 20 }, (_, i) => script.client.send(cast.bot.user, `more ${i}`)));
   const questions = Array.from({ length: 300 }, (_, i) => `question ${i}`);
   await Promise.all(questions.map((text) => ask(cast, cast.ann, text)));
   await expectAnswers(cast.ann, ...questions);

@@ -16,8 +16,9 @@ interface Props {
 }
 
 /**
- * Jumps to the messages that mention the user, oldest first. Going to the end of a chat marks the whole chat as read, so each mention is
- * counted until it has been in view.
+ * A button that jumps to the messages that mention the user, oldest first. Scrolling to the end of a chat marks the
+ * entire chat as read, so the button does not rely on the read mark: it counts each mention until that message has been
+ * on screen.
  */
 export function MentionButton({ chat, box, shown }: Props) {
   const [ids, setIds] = useState<string[]>([]);

@@ -2,7 +2,7 @@ import { canBeUnread, type Message } from "../../../client/src/internal";
 
 /**
  * Decides up to which message a chat is marked as read while the view is not scrolled to the end. A read mark also
- * covers all earlier messages. So the mark advances only while the user scrolls on from the first unread message, and
+ * covers all earlier messages. So the mark advances only while the user scrolls down from the first unread message, and
  * not after a jump beyond that message.
  */
 export class ReadMarker {
@@ -13,8 +13,8 @@ export class ReadMarker {
   }
 
   /**
-   * Returns the order up to which the chat is read, if that order has increased. `unread` has the orders of the unread
-   * messages, lowest first.
+   * Returns the `order` of the last unread message in view, or undefined if the read mark must not advance. `unread`
+   * lists the `order` of each unread message, lowest first.
    */
   advance(inView: Message[], unread: number[], me: string): number | undefined {
     const orders = inView.filter((message) => canBeUnread(message, me)).map(({ order }) => order);

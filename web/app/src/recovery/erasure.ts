@@ -1,4 +1,4 @@
-// A device that is logged out erases its chats, and may have the only copy of them.
+// Logging a device out erases its chats, and that device may have the only copy of those chats.
 import type { LinkedDevice } from "@rookery/client";
 import { deviceStatus } from "../encryption/state";
 import { may, serverHistory } from "../state/session";
@@ -9,7 +9,10 @@ import { vault } from "./state";
 
 const awaitsApproval = () => may("encrypt") && deviceStatus.peek()?.approved === false;
 
-/** Reports whether these other devices may have chats that are neither on this device nor in a backup that this device can open. */
+/**
+ * Reports whether the devices in `others` may have chats that are neither on this device nor in a backup that this
+ * device can open.
+ */
 export function mayHaveOnlyCopy(others: LinkedDevice[], all: LinkedDevice[]): boolean {
   const serverHasAll = serverHistory.peek() && !may("encrypt");
   if (others.length === 0 || serverHasAll) return false;
@@ -21,7 +24,10 @@ export function mayHaveOnlyCopy(others: LinkedDevice[], all: LinkedDevice[]): bo
   return !hasHistory && !vault.peek()?.active && others.some(({ linkedAt }) => linkedAt < linkedHere);
 }
 
-/** Replaces the usual confirmation if `mayHaveOnlyCopy` is true. */
+/**
+ * Asks the user to confirm the possible loss of chats. It is shown instead of the usual confirmation if
+ * `mayHaveOnlyCopy` is true.
+ */
 export function confirmLoss(): Promise<boolean> {
   const text = [
     t("A device that is logged out erases its chats."),

@@ -18,8 +18,8 @@ export const uploadProgress = keyedSignals<number | undefined>(() => undefined);
 export const sendCount = keyedSignals(() => 0);
 
 /**
- * Sends, and counts the send. Throws if the recipient is blocked, because an open dialog or a retry may predate the
- * block.
+ * Calls `send`, and then increments the chat's `sendCount`. Throws if the recipient is blocked, which can happen if a
+ * dialog was opened, or a message first sent, before the block.
  */
 async function counted<T>(chat: string, send: () => Promise<T>): Promise<T> {
   if (blocked.peek().includes(chat)) throw new Error(t("You have blocked this user."));

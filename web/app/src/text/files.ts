@@ -15,7 +15,7 @@ export function mediaTypeOf(contentType: string): MediaType {
   return contentType.startsWith("audio/") ? "audio" : "document";
 }
 
-/** The name of an audio file. A voice message has no name chosen by its sender. */
+/** Returns the file name of an audio attachment, or "" for a voice message, whose name the sender did not choose. */
 export function audioName({ name }: Media): string {
   return /^voice\.\w+$/.test(name) ? "" : name;
 }

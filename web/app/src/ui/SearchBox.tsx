@@ -11,7 +11,7 @@ interface SearchBoxProps {
   result?: string;
 }
 
-/** Marks a list that still shows the results of an earlier query. */
+/** A selector for a list that still shows the results of an earlier query. */
 const outdated = "[aria-busy=true]";
 
 /** A search field. Enter and the down arrow lead to the first result that follows it. */
@@ -21,8 +21,8 @@ export function SearchBox({ label, query, onQuery, autofocus, maxLength = 200, r
   const withFirstResult = (results: Element | null | undefined, act: "click" | "focus") => {
     waiting.current?.disconnect();
     const first = results?.querySelector<HTMLElement>(`${result ?? ".row"}, ${outdated}`);
-    // If the first result is already ticked, a click would untick it. Only clear the search field, as ticking a result
-    // does.
+    // If the first result is already ticked, a click would untick it. So skip the click, and just clear the search
+    // field, as ticking a result would.
     if (act === "click" && first?.matches(":checked:enabled")) return onQuery("");
     if (!results || !first?.matches(outdated)) return first?.[act]();
     waiting.current = new MutationObserver(() => withFirstResult(results, act));

@@ -56,7 +56,7 @@ export interface AppSendOptions {
 }
 
 export interface AppReadOptions {
-  /** The order of the last message to mark as read. By default it is the newest. */
+  /** The `order` of the last message to mark as read. The default is the newest message. */
   upTo?: number;
 }
 

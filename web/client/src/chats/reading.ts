@@ -9,8 +9,8 @@ import { coalesce } from "./tasks.js";
 const retryMs = 3000;
 
 /**
- * Marks a chat's messages as read, up to the order `upTo` or else all of them. Does nothing in a chat with a stranger,
- * who must not learn that their messages were read.
+ * Marks a chat's messages as read, up to the message whose `order` is `upTo`. Without `upTo`, marks all messages. Does
+ * nothing in a chat with a stranger, who must not learn that their messages were read.
  */
 export async function markRead(model: Model, id: string, upTo = Infinity): Promise<void> {
   const unchecked = model.chats.get(id);

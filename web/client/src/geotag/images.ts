@@ -148,7 +148,7 @@ function stripFrame(frame: Bytes): Bytes[] {
   const firstChunk = 24;
   const parts = [frame.subarray(8, firstChunk)];
   for (const { name, chunk } of riffChunks(frame, firstChunk)) if (webpPixels.includes(name)) parts.push(chunk);
-  check(parts.length <= 3); // the colours and their alpha channel
+  check(parts.length <= 3); // at most the frame's header, a colour chunk and an alpha chunk
   return riffChunk("ANMF", parts);
 }
 

@@ -28,7 +28,7 @@ const uncleanable = [
   /^(II[*+\x1a]\0|MM\0[*+]|IIR[OS]|MMOR|IIU\0|FUJIFILMCCD|FOVb|\0MRM|.{4}ftypcrx )/s, // TIFF and raw photos
   /^(\0\0\0\x0c(JXL |jP {2})|8BPS)/, // JPEG XL, JPEG 2000 and Photoshop
   /^(RIFF.{4}AVI |\0\0\x01\xba|\x06\x0e\x2b\x34|\x30\x26\xb2\x75|FLV\x01)/s, // AVI, MPEG-PS, MXF, Windows Media and FLV
-  /^(?=.*\0)((G.{187}){3}G|.{4}(G.{191}){3}G)/s, // MPEG-TS and AVCHD; a text file has no zero byte
+  /^(?=.*\0)((G.{187}){3}G|.{4}(G.{191}){3}G)/s, // MPEG-TS and AVCHD; requiring a zero byte excludes text files
   /^(\x89PNG|RIFF.{4}WEBP)/s, // images with a damaged signature
 ];
 const taggedRecording = /^(\x1a\x45\xdf\xa3|ID3|OggS|fLaC|RIFF|RF64|BW64|FORM|caff)/;

@@ -10,7 +10,10 @@ const nameChars = "[\\w .:/-]*";
 // The patterns use a lookahead to check the end of a tag's name only once. Otherwise matching would take quadratic time
 // for a name that repeats `placeWord` many times.
 
-/** Finds a location word in the name of a tag. In a value, such as a title, the word counts only before a coordinate. */
+/**
+ * Patterns that find `placeWord` in the name of a tag. In a tag's value, such as a title, the word matches only if a
+ * coordinate follows it.
+ */
 const placeTags = [
   `\0(?=${nameChars}=)${nameChars}${placeWord}`, // a Vorbis comment, after its length
   `\x45\xa3.${nameChars}${placeWord}`, // Matroska's TagName
@@ -26,7 +29,7 @@ const barePlaceTag = new RegExp(`[\0-\x1f][^A-Z]?(?=[\\w.:/-]*[\0-\x1f])(?:[\\w.
 /** The CodecID of a Matroska track of subtitles or metadata, where dashboard cameras write their route. */
 const textTrack = /^\x1a\x45\xdf\xa3.*?\x86.(S_TEXT|D_WEBVTT)\//is;
 
-/** Drops each zero that lies between two characters of UTF-16. */
+/** Removes the zero bytes between ASCII characters that are encoded as UTF-16. */
 function narrowUtf16(text: string): string {
   return text.replace(/[ -~]\0(?=[ -~])/g, (pair, at: number) => (text[at - 1] === "\0" || text[at + 3] === "\0" ? pair.charAt(0) : pair));
 }
@@ -40,5 +43,6 @@ export async function hasLocationTag(file: Blob): Promise<boolean> {
 
   const tags = text.startsWith("caff") ? [...placeTags, barePlaceTag] : placeTags;
   const hasTag = (text: string) => new RegExp(placeWord, "i").test(text) && tags.some((tag) => tag.test(text));
-  return hasTag(text) || hasTag(narrowUtf16(text)); // a value of one character looks like UTF-16 too
+  // Search the original text too, because `narrowUtf16` can mistake a one-character value for UTF-16.
+  return hasTag(text) || hasTag(narrowUtf16(text));
 }

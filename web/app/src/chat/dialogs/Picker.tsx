@@ -12,7 +12,7 @@ const maxListed = 50;
 
 interface PickerProps {
   filter: (id: string) => boolean;
-  /** Shown if there is nothing to pick, even without a search. */
+  /** The text to show if the list is empty even without a search. */
   empty: string;
   onPick: (id: string) => void;
   /** With this, each row has a checkbox, and `onPick` is also called to clear one. */

@@ -19,7 +19,7 @@ const isReadable = ({ protection }: StatusPost) => protection !== "unreadable";
 
 /**
  * A post's key is sent to the users who are contacts at the time of posting. If this device is approved but lacks the
- * key, the post was not meant for it, and is hidden.
+ * key, the post was not meant for this device, and is hidden.
  */
 function isListed(post: StatusPost): boolean {
   return isReadable(post) || post.user === me() || deviceStatus.value?.approved === false;

@@ -146,7 +146,10 @@ async function applyToLater(records: Records, chat: Chat, { source }: Arrival, p
   if (source === "live") await applyTimers(records, chat, await records.since(chat.id, position));
 }
 
-/** The lifetime of a plaintext message is only the server's copy of the chat's timer, so it is not stored. */
+/**
+ * Returns the `lifetime` field to store with a message. For a plaintext message the field is only the server's copy of
+ * the chat's timer, so it is not stored.
+ */
 function ownLifetime({ lifetime, protection, content }: Arrival): Pick<Message, "lifetime"> {
   if (lifetime && content.type === "timer") return { lifetime }; // another device adopted this timer
   return lifetime?.seconds && protection === "encrypted" ? { lifetime: { seconds: lifetime.seconds } } : {};

@@ -38,7 +38,7 @@ export function byPosition(a: Pick<Message, "position">, b: Pick<Message, "posit
 }
 
 export const clockOf = (position: string): string => position.slice(0, 16);
-/** Reports whether the server has given the message at this position an order. */
+/** Reports whether the server has assigned an `order` to the message at this position. */
 export const hasOrder = (position: string): boolean => /[^0]/.test(position.slice(16, 28));
 export const senderOf = (position: string): string => position.slice(28);
 export const timeOf = (clock: string): number => parseInt(clock.slice(0, 12), 16);

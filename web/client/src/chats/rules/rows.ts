@@ -35,8 +35,8 @@ export interface Message {
   mentions?: string[];
   expiresAt?: number;
   /**
-   * In an encrypted message, the sender's disappearing timer (`seconds` only). In a notice from `adoptTimer`, the timer
-   * that the notice records.
+   * In an encrypted message, this is the sender's disappearing timer (`seconds` only). In a notice from `adoptTimer`,
+   * this is the timer that the notice records.
    */
   lifetime?: Lifetime;
   /** It is only the server's copy, and gives way to one that comes another way. */
@@ -162,8 +162,8 @@ export interface SentChange {
 /** Disappearing messages; see timers.ts. */
 export interface Timers {
   /**
-   * The timer changes, oldest first. `setAt` is the time at which a member set the timer, if known. Only changes that
-   * this device learned of indirectly have it (see `adoptTimer`).
+   * The timer changes, oldest first. `setAt` is the time at which a member set the timer, if known. `setAt` is present
+   * only in changes that this device learned of indirectly (see `adoptTimer`).
    */
   timers: { seconds: number; position: string; setAt?: string }[];
   /** The clock from which on the server has yet to name the timer. */

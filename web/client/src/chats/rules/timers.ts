@@ -67,8 +67,9 @@ export function timerAt(chat: (Timers & Marks) | undefined, position = ownPositi
 }
 
 /**
- * Returns the `lifetime` field for a message at this position. For a timer from `adoptTimer`, the clock is `setAt`.
- * Such a timer's position is later than the actual change, and would make the change look too recent.
+ * Returns the `lifetime` field for a message at this position. For a timer from `adoptTimer`, the returned clock is the
+ * timer's `setAt`. That timer's position is later than the actual change, so using the position would make the change
+ * look too recent.
  */
 export function lifetimeAt(chat: (Timers & Marks) | undefined, position = ownPosition(chat)): Lifetime | undefined {
   const timer = chat?.timers.findLast((other) => other.position < position);
