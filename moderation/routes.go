@@ -16,7 +16,7 @@ var unaudited = []string{
 	// Monitoring and load tests.
 	"GET /metrics", "GET /healthz", "GET /readyz", "GET /servingz", "POST /debug/gc",
 	"/debug/pprof/", "/debug/pprof/cmdline", "/debug/pprof/profile", "/debug/pprof/symbol", "/debug/pprof/trace",
-	// The debug archive, which must be available even while the shard that stores the audit log is not.
+	// The debug archive. It must be available even while the shard that stores the audit log is down.
 	"GET /v1/debug",
 	// Reads that show no message, file or secret.
 	"GET /v1/about", "GET /v1/overview", "GET /v1/status", "GET /v1/upgrade", "GET /v1/settings", "GET /v1/keys", "GET /v1/api-keys",

@@ -73,7 +73,8 @@ func (d *drainer) leave(node string) func() {
 					return !member || me.State != control.Leaving
 				})
 			}
-			if me, member := d.view().Node(node); !member || me.State == control.Leaving { // otherwise the removal was cancelled
+			// Disconnect the clients unless the removal was cancelled in the meantime.
+			if me, member := d.view().Node(node); !member || me.State == control.Leaving {
 				d.disconnectClients()
 			}
 		})

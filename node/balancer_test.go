@@ -24,7 +24,7 @@ func TestRemovalWaitsForTheBalancer(t *testing.T) {
 	waittest.Until(t, "the gateway serves", func() bool { return gateway.servingClients() == nil })
 	goAway := addClient(t, gateway, 1)
 
-	_ = gateway.servingClients() // the balancer's probe
+	_ = gateway.servingClients() // simulates a load balancer's health probe
 	began := time.Now()
 	if _, err := data.cluster.Call(t.Context(), &controlpb.Request{Body: &controlpb.Request_Leave{Leave: 2}}); err != nil {
 		t.Fatal(err)

@@ -45,8 +45,9 @@ const (
 	listingChunk = 128 // connections between two checks of listingTime
 )
 
-// openConnections iterates over the sockets instead of the sessions, because a session moves when
-// it hibernates or wakes. So a connection that stays open is listed exactly once.
+// openConnections returns a listingStep for the loop's open connections. The step iterates over sockets instead of sessions,
+// because a session's record moves when the session hibernates or wakes. A connection that stays open is therefore listed
+// exactly once.
 func openConnections(l *loop) listingStep {
 	pass := connectionPass{loop: l, moreSockets: true}
 	return func(batch []observe.Connection) ([]observe.Connection, bool) {

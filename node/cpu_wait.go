@@ -11,9 +11,9 @@ import (
 	"github.com/rookery-im/rookery/internal/processor"
 )
 
-// The CPU wait is the delay with which a sleeping goroutine wakes. The sleeps have random lengths, so that they do not
-// synchronise with the period of a CPU quota. Of the last cpuSamples waits, the cpuLateSamples longest are taken, and
-// the shortest of those is reported. So a single pause does not count.
+// The CPU wait is how late a sleeping goroutine wakes. The sleeps have random lengths, so that they do not synchronise with
+// the period of a CPU quota. The reported value is the longest wait that at least cpuLateSamples of the last cpuSamples
+// samples have reached, so a single pause does not affect it.
 const (
 	cpuSampleEvery             = 500 * time.Millisecond
 	cpuSamples, cpuLateSamples = 16, 6

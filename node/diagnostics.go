@@ -7,7 +7,7 @@ import (
 	"github.com/rookery-im/rookery/node/settings"
 )
 
-// newCollector connects the debug archive to the parts of a node.
+// newCollector returns the collector of the debug archive, wired to the node's logs, metrics, settings and status.
 func newCollector(n *Node) diagnostics.Collector {
 	return diagnostics.Collector{
 		Logs: &n.recentLogs, Metrics: n.registry, View: n.agent.View,

@@ -93,7 +93,7 @@ func (i invites) Check(ctx context.Context, text, user string) error {
 		return inviteError(err)
 	}
 
-	isLate, err := i.hasOtherUser(ctx, user) // the first user may be retrying a request
+	isLate, err := i.hasOtherUser(ctx, user) // ignores user's own account, because the first user may be retrying
 	if isLate {
 		return fmt.Errorf("%w: the first account exists", api.ErrInvite)
 	}

@@ -23,7 +23,7 @@ func firstLink(t *testing.T, n *Node) (link string) {
 	return link
 }
 
-// A proxy can make any request look local, so even a node on loopback asks for an invitation.
+// A proxy can make any request look local, so even a node that listens on a loopback address requires an invitation.
 func TestStrangersNeedAnInvitation(t *testing.T) {
 	t.Parallel()
 	n := startReady(t, nil)

@@ -27,7 +27,7 @@ func (s linkStatus) faults() (nodes, links []route.Sickness, down []uint16) {
 	return nodes, links, down
 }
 
-// linkSymptoms describe one faulty link.
+// linkSymptoms maps each cause of a link fault to the text that describes the faulty link in the status.
 var linkSymptoms = map[route.Cause]string{
 	wirepb.Finding_BROKEN:   "is broken, although both nodes are running",
 	wirepb.Finding_FLAPPING: "is flapping",

@@ -37,7 +37,7 @@ func (m memory) count(size int64, most int) int { return int(max(1, min(int64(m)
 // existing data directory, so a node may have to run more loops than its memory would normally allow.
 func (m memory) isScarceFor(shardLoops int) bool { return int64(m)/int64(shardLoops) < fullLoopMemory }
 
-// logTailBytes is raftlog.Config.TailBytes.
+// logTailBytes returns the value for raftlog.Config.TailBytes.
 func (m memory) logTailBytes(shardLoops int) int {
 	if m.isScarceFor(shardLoops) {
 		return limits.LogTail / shardLoops

@@ -87,7 +87,8 @@ func (r ruled) startChats() {
 	r.has(r.May("ben", "GET /statuses", ""), "user:ann")
 	r.cannotReach("start_chats", "ben", "ann")
 
-	// Ben can answer a call. The permission checks do not reorder signals or sends.
+	// Ben may not start a chat with Ann, but he may signal back to answer her call. The permission checks must not reorder
+	// signals or sends.
 	ann, ben := r.Server.Listener(r.Tokens["ann"]), r.Server.Listener(r.Tokens["ben"])
 	ben.Expect("drained")
 	const texts = "abcdefgh"
@@ -138,7 +139,7 @@ func (r ruled) groupKeys() {
 	dan.Expect("sent")
 	r.Writes("start_chats", "dan", "eve", fmt.Sprintf(`"kind":"CONTROL","payload":%q`, base64.StdEncoding.EncodeToString([]byte(`{"timer":{}}`))))
 
-	// Neither a key message nor its deletion lets the recipient start a chat.
+	// Dan has sent Eve a key message. Neither that message nor its deletion allows Eve to start a chat with Dan.
 	r.May("eve", "POST /messages/ack", fmt.Sprintf(`{"seq":%q}`, r.May("eve", "GET /messages", "")["next"]))
 	r.May("dan", fmt.Sprint("DELETE /conversations/eve/messages/", key["id"]), "")
 	r.cannotReach("start_chats", "eve", "dan")

@@ -193,7 +193,7 @@ func (w *walk) line(c *openapitest.Call) string {
 	return c.Method + " " + strings.NewReplacer("{id}", id, "{user}", "mallory", "{conversation}", "mallory", "{group}", "g_x", "{code}", "x", "{key}", "x", "{message}", harness.NewID(), "{device}", "77", "{upload}", "x").Replace(c.Path)
 }
 
-// full fills the devices, the blocks and a mailbox up to their limits.
+// full provokes the errors for reaching a limit: too many devices, too many blocked users, and a full mailbox.
 func (w *walk) full(t *testing.T) {
 	defer func(was *harness.Server) { w.Server = was }(w.Server)
 	w.Server = startWalkServer(t)
@@ -337,7 +337,7 @@ func (w *walk) crowded(t *testing.T) {
 	w.Ask(t, 200, "GET /readyz", "", "")
 }
 
-// draining checks that the probes and a new WebSocket report that the node accepts no clients.
+// draining checks that a draining node responds with 503 to the health probes and to a WebSocket handshake.
 func (w *walk) draining(t *testing.T) {
 	w.Server = startWalkServer(t)
 	client := w.Client()

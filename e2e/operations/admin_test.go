@@ -15,8 +15,8 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/harness"
 )
 
-// With an admin token set, only the probes and the admin page's files are served without it. `rookery ctl` can present
-// the token.
+// If an admin token is set, every admin request needs the token, except for the health probes and the admin page's files.
+// `rookery ctl` can send the token.
 func TestAdminLock(t *testing.T) {
 	const token = "only-the-operator-knows"
 	tokenFile, address := filepath.Join(t.TempDir(), "token"), harness.FreeAddress(t)

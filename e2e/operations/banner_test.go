@@ -9,7 +9,7 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/harness"
 )
 
-// An operator passes on the addresses that the server prints, so they must work for a user.
+// An operator gives users the URLs that the server prints, so those URLs must be based on --public-url.
 func TestPrintedAddressesWorkForUsers(t *testing.T) {
 	t.Parallel()
 	s := harness.StartServer(t, "--shards=2", "--public-url", "wss://chat.example.org/im/v1/ws", "--registration", "invite")

@@ -15,8 +15,8 @@ import (
 
 var printedLink = regexp.MustCompile(`http://\S+/#/register/(\w+)`)
 
-// `make cluster` opens registration for one run. Without the flag, each node asks for an invitation and prints
-// a link, which works at any node until the first account exists.
+// `make cluster` opens registration with a flag, for one run only. After a restart without that flag, each node requires an
+// invitation and prints an invitation link. Each link works at any node until the first account exists.
 func TestTheFirstAccountOfACluster(t *testing.T) {
 	t.Parallel()
 	c := harness.StartCluster(t, 3, "--shards=2")

@@ -11,7 +11,8 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/traffic"
 )
 
-// Only a confirmed change of the setting deletes history. The deletion then reaches the disk even if no user is active.
+// History is deleted only if the operator changes the history setting and confirms the change. The deleted messages are then
+// erased from the disk even if no user is active.
 func TestOnlyAnOperatorShortensHistory(t *testing.T) {
 	t.Parallel()
 	s := harness.NewServerIn(t, t.TempDir(), "--shards", "2", "--hibernate-after", "10ms", "--erase-within", "1s")
@@ -54,8 +55,8 @@ func TestOnlyAnOperatorShortensHistory(t *testing.T) {
 	bob.ExpectKept("alice")
 }
 
-// A history flag on the nodes applies only up to the shortest value among the data nodes. The cluster keeps that value
-// after the flags are removed, and warns.
+// If the nodes have different --history flags, the cluster uses the shortest retention among the data nodes. When the flag
+// with that value is removed, the cluster keeps the value, and the status shows a warning.
 func TestClusterKeepsOnlyTheHistoryOfAllDataNodes(t *testing.T) {
 	c := &harness.Cluster{T: t}
 	first := c.Add("--shards", "2")

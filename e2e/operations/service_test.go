@@ -154,8 +154,8 @@ func TestARepeatedUnsetDoesNothingMore(t *testing.T) {
 	first.Ctl("setting", "unset", "webhook-users")
 }
 
-// One node has a very short time-to-live by mistake. On a gateway, that flag must not suppress the confirmation for
-// lowering the limit. On a restored node, it must not take effect.
+// A node is started with a very short --time-to-live by mistake. If the node is a gateway, lowering the cluster's
+// time-to-live must still require confirmation. If the node is restored from a backup, the flag must not take effect.
 func TestALimitFallsOnlyAfterAQuestion(t *testing.T) {
 	t.Parallel()
 	const stray = "--time-to-live=1ms"

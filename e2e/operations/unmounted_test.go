@@ -15,7 +15,8 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/harness"
 )
 
-// A stray file in the mount point of a missing disk must not make the node begin a new, empty server.
+// If the data disk is not mounted, the node must refuse to start instead of creating an empty data directory. A stray file
+// in the mount point must not defeat this check.
 func TestAnUnmountedDiskStopsTheStart(t *testing.T) {
 	t.Parallel()
 	disk, fstab := t.TempDir(), filepath.Join(t.TempDir(), "fstab")

@@ -121,7 +121,8 @@ func (w *world) planBrokenLink() {
 		w.expectBrokenLinks(nil)
 	})
 
-	// If a's other link breaks next, a is sick. Once a's first link is trusted again, b leads, and serves a's clients too.
+	// Next, break node a's other link, which makes node a count as sick. Once the link between nodes a and b is trusted
+	// again, node b becomes the leader, and also serves the clients of node a.
 	if amongThree := w.shape.gateway == 4 && max(a.number, b.number) <= 3; amongThree {
 		c, from := w.nodes[6-a.number-b.number], start+healsAt+6*second
 		lasts := route.TrustedAfter.Microseconds() + 5*second

@@ -14,9 +14,9 @@ type network struct {
 	// slow delays everything between two nodes; loss is in a thousand.
 	slow map[[2]int]micros
 	loss int
-	// streams has the directions on which packets are lost beneath TCP.
+	// streams models TCP packet loss. It has an entry for each lossy direction (from, to) of a link.
 	streams map[[2]int]*stream
-	// When a process ends, its peers notice with a delay at a chance of 1 in late. If deaf is set, no peer notices.
+	// When a process ends, each peer is slow to notice with probability 1/late. If deaf is set, no peer notices at all.
 	late int
 	deaf bool
 }
@@ -67,7 +67,8 @@ func (n *network) loose(from, to int, do func()) {
 	incarnation := w.nodes[to].incarnation
 	for range times {
 		at := w.now + n.delay(from, to)
-		if w.theme == sickNode { // as over TCP; a reordered append would delay a send by a heartbeat
+		// Keep the messages in order, as TCP does. A reordered Raft append would delay a send until the next heartbeat.
+		if w.theme == sickNode {
 			at = max(at, n.said[[2]int{from, to}])
 		}
 		n.said[[2]int{from, to}] = max(n.said[[2]int{from, to}], at)

@@ -48,7 +48,7 @@ type node struct {
 	kept    []byte // the view of the cluster
 	skew    int64  // milliseconds that its wall clock is ahead
 	slow    micros
-	cpuWait micros // the wait that the node's process measures while it is starved
+	cpuWait micros // the CPU wait that the node reports while it is starved of CPU time
 	// ahead: rows on the disk may be ahead of the log up to this index, per
 	// shard, because a checkpoint that was not recorded wrote some.
 	ahead map[uint32]uint64
@@ -219,8 +219,8 @@ func (n *node) offload(work shard.Work, run func()) {
 	})
 }
 
-// diskClock is the clock of the node's Raft groups. A simulated sync does all its work when it finishes, so the sync's first
-// reading of the clock returns its start time.
+// diskClock is the clock of the node's Raft groups. A simulated sync runs all its code at the moment when it finishes. So
+// that the sync still appears to take time, its first call of diskClock returns the time at which the sync began.
 func (n *node) diskClock() time.Time {
 	now := n.world.mono()
 	if n.syncBegan != 0 {
@@ -504,8 +504,8 @@ func (c cache) Scan(prefix, from []byte, fn func(key, value []byte) bool) error 
 // loader ends its reads after a delay, in any order.
 type loader struct{ *replica }
 
-// Busy implements host.Loader. A busy loader refuses sends, so it is never busy in the sick-node scenarios, which would
-// blame the refusals on the sick node.
+// Busy implements host.Loader. Sends are refused while the loader is busy. Busy is always false in the sick-node scenarios,
+// because their checks would blame those refusals on the sick node.
 func (l loader) Busy() bool {
 	w := l.node.world
 	return !w.healed && w.theme != sickNode && w.chance(16)

@@ -16,9 +16,10 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// All nodes are rolled back together to a disk snapshot, twice to the same snapshot. A device with a cursor from before the
-// rollback receives every later message. No token of a rolled-back account or device gives access to its successor. The same
-// applies to a second account with the same user id, and after a start with the clocks ahead.
+// All nodes are rolled back together, repeatedly, to the same disk snapshot. A device with a cursor from before a rollback
+// must receive every later message. If a rollback has undone an account or a device, its token must not give access to an
+// account or device that is created later. The test also covers a user id that has passed to a second account, and nodes
+// that have once run with their clocks ahead.
 func TestReturnToASnapshot(t *testing.T) {
 	for name, before := range map[string]func(*rollback){
 		"plain": (*rollback).talk, "second owner": (*rollback).replaceBob, "clock ahead": (*rollback).startAhead,
@@ -44,7 +45,7 @@ func TestReturnToASnapshot(t *testing.T) {
 // rollback is what the clients remember. Bob polls, and Alice writes to him.
 type rollback struct {
 	*world
-	device uint32 // Bob's
+	device uint32 // the number of Bob's device
 	cursor uint64
 	undone []*nodepb.Ask // requests with the tokens of devices that are undone
 }
@@ -71,7 +72,8 @@ func (r *rollback) run(beforeSnapshot func(*rollback)) {
 	}
 }
 
-// replaceBob gives Bob's user id to a new account, after a restart has raised the old account's seqs.
+// replaceBob restarts the nodes, which raises the sequence numbers of Bob's account. It then deletes the account, and
+// registers a new account with the same user id.
 func (r *rollback) replaceBob() {
 	r.after(30*second, func() {})
 	r.until(30*second, nil)

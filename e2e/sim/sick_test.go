@@ -14,11 +14,12 @@ import (
 	wirepb "github.com/rookery-im/rookery/proto/rookery/wire/v1"
 )
 
-// The timeline of a fault, measured from its start.
+// The timeline of a fault. settledWithin and sickFor are measured from the start of the fault, and staysAwayFor and
+// backWithin from its end.
 const (
 	settledWithin = 30 * second
 	sickFor       = 60 * second
-	staysAwayFor  = 15 * second // after the fault ends; the last symptom may have come earlier
+	staysAwayFor  = 15 * second // the recovered node must not lead for this long; allows for symptoms that stop early
 	backWithin    = 45 * second
 	// promptSend is the longest that a send through a healthy node may take once leadership has settled.
 	promptSend = 500 * millisecond
@@ -27,13 +28,14 @@ const (
 // sickness is one way in which a node is degraded.
 type sickness struct {
 	name   string
-	cause  route.Cause // NONE if the symptoms fit several
+	cause  route.Cause // the expected diagnosis, or NONE if the symptoms fit several causes
 	begin  func(w *world, n *node, peers []*node)
 	toOne  bool // the fault affects the link with one peer
 	twoOf5 bool // the fault affects two nodes
 }
 
-// directions calls f for the chosen directions of the links with the peers.
+// directions calls f with the (from, to) node numbers of each link between n and a peer: inbound links if in is set, and
+// outbound links if out is set.
 func directions(n *node, peers []*node, in, out bool, f func(ends [2]int)) {
 	for _, p := range peers {
 		if in {
@@ -57,7 +59,7 @@ func delays(by micros, in, out bool) func(*world, *node, []*node) {
 	}
 }
 
-// alternate calls off and on alternately while the fault lasts. Its last call is to on.
+// alternate calls the functions off and on in turn while the fault lasts. The last function that it calls is on.
 func (w *world) alternate(offFor, onFor micros, off, on func()) {
 	for at := w.now; at+offFor < w.ward.began+sickFor; at += offFor + onFor {
 		w.at(at, off)
@@ -79,7 +81,7 @@ func syncsIn(takes micros) func(*world, *node, []*node) {
 
 func starves(stopped, running micros) func(*world, *node, []*node) {
 	return func(w *world, n *node, _ []*node) {
-		w.after(5*second, func() { n.cpuWait = stopped / 2 }) // a node takes about that long to measure it
+		w.after(5*second, func() { n.cpuWait = stopped / 2 }) // a real node needs about 5 s to measure its CPU wait
 		w.after(w.between(0, stopped), func() { w.alternate(stopped, running, n.pause, n.resume) })
 	}
 }
@@ -114,7 +116,7 @@ func sicknesses() []sickness {
 	return all
 }
 
-// ward watches the sends through the healthy nodes, and the leaders.
+// ward monitors one sick-node scenario. It checks the sends through the healthy nodes, and which nodes are leaders.
 type ward struct {
 	world   *world
 	story   sickness
@@ -123,9 +125,9 @@ type ward struct {
 	began   micros
 
 	open      map[string]micros // when each unanswered message was last sent
-	sends     int               // after settledWithin
-	disturbed micros            // the last refusal, slow send or change of leader, from began
-	elections int               // until the sickness ends
+	sends     int               // sends accepted during the fault, once settledWithin has passed
+	disturbed micros            // time of the last refusal, slow send or leader change, relative to began
+	elections int               // leader changes during the fault
 }
 
 func (d *ward) during() bool { return d.began != 0 && d.world.now < d.began+sickFor }
@@ -153,7 +155,7 @@ func (d *ward) see(e history.Event) {
 		}
 		delete(d.open, e.ID)
 	case history.Connecting:
-		for id, at := range d.open { // a device hangs up if it gets no answer
+		for id, at := range d.open { // a device reconnects if a send gets no response
 			if now-at > answeredWithin {
 				d.disturb("%s has no answer", id)
 			}
@@ -166,7 +168,7 @@ func (d *ward) see(e history.Event) {
 	}
 }
 
-// watch checks the leaders and the verdicts ten times per second.
+// watch checks, ten times per second, which nodes are leaders and which nodes are reported as sick.
 func (d *ward) watch(elections int) {
 	w := d.world
 	since := w.now - d.began
@@ -193,7 +195,8 @@ func (d *ward) expectNoSickLeader() {
 	for _, group := range sorted(w.fence.groups) {
 		if n := w.leads(group); slices.Contains(d.sick, n) && d.during() {
 			w.fault("%s: the sick %v leads group %d", d.story.name, n, group)
-		} else if slices.Contains(d.sick, n) && d.story.cause != wirepb.Finding_NONE { // others may have looked dead
+		} else if slices.Contains(d.sick, n) && d.story.cause != wirepb.Finding_NONE {
+			// Scenarios with cause NONE are exempt, because the node may have looked dead instead of sick.
 			w.fault("%s: %v leads group %d too soon after its recovery", d.story.name, n, group)
 		}
 	}
@@ -227,7 +230,8 @@ func (d *ward) expectNamed(peer *node) {
 	}
 }
 
-// chooseSick picks the leader of the meta group or of a shard, and for some stories a node that shares no group with it.
+// chooseSick chooses the leader of the meta group or of a shard as the sick node. If the scenario needs two sick nodes
+// (twoOf5), it adds a node that shares no Raft group with the first.
 func (d *ward) chooseSick() {
 	w := d.world
 	first := w.preferredLeader(placement.Control + uint32(w.random.IntN(2)))
@@ -327,7 +331,7 @@ func TestSickNode(t *testing.T) {
 	}
 }
 
-// Distance, a little loss, and an overload that all nodes share make no node sick.
+// No node may be reported as sick because of long distances, slight packet loss, or an overload that affects all nodes.
 func TestNobodyIsSick(t *testing.T) {
 	stories := []sickness{
 		{name: "all stopped for 1.2 s in 2", begin: starves(1200*millisecond, 800*millisecond)},

@@ -12,7 +12,7 @@ type stream struct {
 	loss       int    // percent
 	ends       micros // no packet is lost after this time
 	stalled    micros // the stream is stalled until this time
-	sent, lost uint32 // since the last sample
+	sent, lost uint32 // packets counted since the last call of sampleLink
 }
 
 // The timeouts before a retransmission. After the longest timeout, cluster/peer dials again.
@@ -25,7 +25,7 @@ func (n *network) retransmissions(from, to int) micros {
 		return 0
 	}
 	if w.now < s.stalled {
-		return s.stalled - w.now // the message shares the packet that ends the stall
+		return s.stalled - w.now // the message arrives with the retransmission that ends the stall
 	}
 	drops := func(s *stream) bool { return s != nil && w.random.IntN(100) < s.loss }
 	s.sent++

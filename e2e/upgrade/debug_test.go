@@ -22,7 +22,7 @@ import (
 	"github.com/rookery-im/rookery/e2e/internal/harness"
 )
 
-// The values that TestDebugArchive plants.
+// TestDebugArchive feeds these sensitive values to the nodes, and checks that the debug archive contains none of them.
 const (
 	clientIP     = "127.0.0.77"
 	originIP     = "203.0.113.7"
@@ -44,7 +44,8 @@ func TestDebugArchive(t *testing.T) {
 	c.Begin = nil
 	verbose, quiet := c.Add(append(flags, "--log-level", "debug")...), c.Add(flags...)
 	c.AwaitReplicated()
-	for _, s := range []*harness.Server{verbose, quiet} { // Add cannot wait for a node with TLS
+	// Enable TLS only now, because Cluster.Add cannot wait for a node that uses TLS to become ready.
+	for _, s := range []*harness.Server{verbose, quiet} {
 		s.Kill()
 		s.Extra = []string{"--tls-cert", cert, "--tls-key", key}
 		s.Start()
@@ -97,7 +98,8 @@ func TestDebugArchive(t *testing.T) {
 	}
 }
 
-// useAsClient registers, sends and makes mistakes from clientIP. It returns the device's token.
+// useAsClient connects from clientIP, registers a user and sends a message. It then makes a cross-origin request and an
+// invalid TLS handshake. It returns the device's token.
 func useAsClient(t *testing.T, s *harness.Server, user string) (token string) {
 	dialer := &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(clientIP)}}
 	transport := &http.Transport{DialContext: dialer.DialContext, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}

@@ -1,3 +1,4 @@
-// Package upgrade tests the upgrade from the last release, node by node and with a rollback, while clients talk.
-// It also runs the fixtures of package formats whose rows expire. Package oldreleases has the earlier releases.
+// Package upgrade tests the upgrade from the last release, node by node and with a rollback, while clients exchange
+// messages. It also tests those fixtures of package formats that contain expiring rows. Package oldreleases tests earlier
+// releases.
 package upgrade

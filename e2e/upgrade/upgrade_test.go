@@ -74,7 +74,7 @@ func TestClusterUpgrade(t *testing.T) {
 	}
 	restartAs(second, current, second.Stop, func() {})
 
-	// A gateway of the last release stores no data, but still blocks the new feature level.
+	// A gateway that runs the last release stores no data, but still prevents the upgrade from being finalized.
 	gateway := c.Add("--roles", "gateway")
 	first.CtlFails(fmt.Sprintf("node 4 (%s) %s", gateway.Flag("--peer"), tooOld), "upgrade", "finalize")
 	// A gateway of this version works beside it, and can be rolled back although it has no log.

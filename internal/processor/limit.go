@@ -22,7 +22,7 @@ func limit(root fs.FS, cores float64) float64 {
 			continue
 		}
 		mount, files := "sys/fs/cgroup", []string{"cpu.max"}
-		if slices.Contains(strings.Split(fields[1], ","), "cpu") { // version 1
+		if slices.Contains(strings.Split(fields[1], ","), "cpu") { // cgroup v1
 			mount, files = mount+"/cpu", []string{"cpu.cfs_quota_us", "cpu.cfs_period_us"}
 		} else if fields[1] != "" {
 			continue

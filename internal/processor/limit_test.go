@@ -35,7 +35,7 @@ func TestLimitIsTheLowestQuota(t *testing.T) {
 	}
 }
 
-// The process's own schedstat covers only its first thread.
+// Waited must add up the schedstat files of all threads, because /proc/self/schedstat covers only the first thread.
 func TestWaitedCoversAllThreads(t *testing.T) {
 	if got := waited(filesOf(map[string]string{"proc/self/task/1/schedstat": "900 20 3\n", "proc/self/task/2/schedstat": "700 5 1\n"})); got != 25 {
 		t.Errorf("got %v", got)

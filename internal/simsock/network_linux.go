@@ -16,7 +16,7 @@ import (
 
 const (
 	firstAddress = 127<<24 | 128<<16 // of connection 0
-	addresses    = 1<<23 - 1         // from firstAddress on, without the broadcast address
+	addresses    = 1<<23 - 1         // number of addresses from firstAddress on, excluding the broadcast address
 	firstFD      = 1 << 30           // of socket 0; above the kernel's highest descriptor
 	pollersMax   = 256               // in the life of a network
 	// spare connections keep Reserve from returning an address whose handshake is still under way.

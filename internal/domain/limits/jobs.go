@@ -4,15 +4,17 @@ import "time"
 
 // Job queues. The sizes are for one shard.
 const (
-	JobOverhead       = 128            // what a job counts beyond its row
-	JobLife           = 24 * time.Hour // of a push, and of an event while webhooks are off
-	JobTimeout        = 15 * time.Second
-	JobBackoff        = time.Second // before the first retry; it doubles with each
-	JobBackoffMax     = time.Minute
-	JobsPerTick       = 256      // jobs of one queue that a shard reads, and deletes, in one tick
-	WebhookQueue      = 16 << 20 // by default; beyond it, messages for bots are refused
-	WebhookBacklog    = 16 << 20 // total over a leader's shards; beyond it, all messages are refused while the disks are nearly full
-	WebhookWindow     = 256      // the oldest jobs, which are in memory and may run
+	JobOverhead   = 128            // what a job counts beyond its row
+	JobLife       = 24 * time.Hour // of a push, and of an event while webhooks are off
+	JobTimeout    = 15 * time.Second
+	JobBackoff    = time.Second // before the first retry; it doubles with each
+	JobBackoffMax = time.Minute
+	JobsPerTick   = 256      // jobs of one queue that a shard reads, and deletes, in one tick
+	WebhookQueue  = 16 << 20 // by default; beyond it, messages for bots are refused
+	// WebhookBacklog is a threshold for the bytes of webhook events queued in all shards that one node leads. Once the
+	// threshold is reached, new messages are refused while the disks are nearly full.
+	WebhookBacklog    = 16 << 20
+	WebhookWindow     = 256 // the oldest jobs, which are in memory and may run
 	WebhookWindowSize = 1 << 20
 	FailedWindowSize  = 256 << 10 // of the webhooks that were set aside
 	FailedBackoffMax  = time.Hour

@@ -176,8 +176,8 @@ const (
 const (
 	ConnIncarnationBits = 6 // distinguish successive incarnations of a node
 	ConnLoopBits        = 4
-	ConnGenerationBits  = 12 // 2,048 connections per index, after which generations repeat; see poll.Slots
-	ConnIndexBits       = 24 // 8,388,607 concurrent connections of a loop on epoll, and as many on the other backend
+	ConnGenerationBits  = 12 // an index serves 2,048 connections before its ids repeat; see poll.Slots
+	ConnIndexBits       = 24 // per loop, 8,388,607 concurrent connections on epoll; the upper half is for other backends
 )
 
 // Times.
@@ -204,8 +204,9 @@ const (
 
 // Replicas.
 const (
-	Moving         = 8  // Raft groups that one node rebalances at a time
-	MovingUrgently = 64 // replaces Moving on a sick node or behind a faulty link, where users wait for each leader change
+	Moving = 8 // Raft groups that one node rebalances at a time
+	// MovingUrgently replaces Moving if a node is sick or has a faulty link, because users then wait for each leader change.
+	MovingUrgently = 64
 )
 
 // Raft log.

@@ -20,11 +20,13 @@ const (
 
 	ConnectionRowsDefault = 100
 	ConnectionRows        = 10_000 // connections or counts in one listing
-	ConnectionCounts      = 1000   // counts that each node may always report, so that the sums over all nodes are right
-	ConnectionStep        = 2048   // connections that a loop describes in one round; see BenchmarkListing
-	RecentCloses          = 8192   // closed connections that each loop keeps, for each of three kinds of close
-	CloseReason           = 123    // bytes of a close reason that are kept, as in a close frame
-	ClientNames           = 4096   // distinct client names among the sessions of one loop
+	// ConnectionCounts is how many counts each node may report even if the query's limit is lower. The extra counts make the
+	// totals over all nodes more accurate.
+	ConnectionCounts = 1000
+	ConnectionStep   = 2048 // connections that an event loop lists in one iteration; see BenchmarkListing
+	RecentCloses     = 8192 // closed connections that each loop keeps, for each of three kinds of close
+	CloseReason      = 123  // bytes of a close reason that are kept, as in a close frame
+	ClientNames      = 4096 // distinct client names among the sessions of one loop
 
 	TraceDefault = time.Minute
 	TraceMax     = time.Hour
@@ -34,11 +36,15 @@ const (
 	TraceStall   = 10 * time.Second       // a reader that takes nothing for this long ends its trace
 )
 
-// The debug archive. docs/reference/admin-api.md lists these too.
+// Limits of the debug archive. docs/reference/admin-api.md also lists them.
 const (
-	DebugCPUProfile  = 2 * time.Second
-	DebugCollect     = 8 * time.Second // time to collect one node's files; above AnswerTimeout, so that a failed status reports its own cause
-	DebugStatusNodes = 3               // nodes that add their status, besides the requested node; each status queries every member
-	DebugLogBytes    = 512 << 10       // bytes of recent log lines per node; slow sends have a second buffer of this size
+	DebugCPUProfile = 2 * time.Second
+	// DebugCollect is the time limit for collecting one node's files. It is longer than AnswerTimeout, so that a status
+	// request that fails reports its own error instead of this timeout.
+	DebugCollect = 8 * time.Second
+	// DebugStatusNodes is how many nodes add their status to the archive, besides the node that received the request. The
+	// number is small because building a status queries every member.
+	DebugStatusNodes = 3
+	DebugLogBytes    = 512 << 10 // bytes of recent log lines per node; slow sends have a second buffer of this size
 	DebugLogLine     = 16 << 10
 )

@@ -117,7 +117,7 @@ func (q *ConnectionQuery) set(name, value string) error {
 		q.By = value
 		return require(slices.Contains([]string{ByAddress, ByClient, ByNode}, value), "must be address, client or node")
 	case "limit":
-		q.Limit, _ = strconv.Atoi(value) // a parse error yields a number that is out of range
+		q.Limit, _ = strconv.Atoi(value) // after a parse error, the value fails the range check below
 		return require(q.Limit >= 1 && q.Limit <= limits.ConnectionRows, fmt.Sprintf("must be a number from 1 to %d", limits.ConnectionRows))
 	}
 	return errors.New("unknown parameter; use user, address, node, closed, by and limit")

@@ -8,7 +8,7 @@ const ManifestFile = "manifest.json"
 // Manifest describes a debug archive.
 type Manifest struct {
 	CreatedAt time.Time `json:"createdAt"`
-	// AskedNode is 0 for a node that has not joined its cluster yet.
+	// AskedNode is the number of the node that received the request, or 0 if that node has not joined its cluster yet.
 	AskedNode uint16 `json:"askedNode"`
 	// Versions maps the number of every member to its version, including members that did not respond.
 	Versions map[uint16]string `json:"versions"`

@@ -13,7 +13,7 @@ func TestNearlyFullDiskRefusesUsersFirst(t *testing.T) {
 	const reserve = 256 << 20
 	for _, c := range []struct {
 		freeMiB        int64
-		users, backend bool // whether each may send
+		users, backend bool // whether users and the backend are allowed to send
 	}{{768, true, true}, {767, false, true}, {512, false, true}, {511, false, false}, {0, false, false}} {
 		var l Limiter
 		l.SetDiskLevel(DiskLevelOf(c.freeMiB<<20, reserve))

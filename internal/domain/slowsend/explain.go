@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// Leg describes one shard's share of a send's path, as reported by that shard's replicas.
+// Leg is the part of a send's path that runs through one shard. It contains the waits that the shard's replicas reported.
 type Leg struct {
 	Shard  uint32
 	Leader uint16 // the current leader as far as the gateway knows, or 0
-	Waits  []Wait // on the gateway's clock
+	Waits  []Wait // with their times converted to the gateway's clock
 	// Unanswered are the replicas that have not reported their waits.
 	Unanswered []uint16
 }
@@ -21,7 +21,7 @@ type Explanation struct {
 	Times map[Part]time.Duration // the parts add up to the send's latency
 	Cause Part                   // the longest part
 
-	// Shard, Leader and Peers say where the longest single delay of the part Cause occurred.
+	// Shard, Leader and Peers say where the longest single delay occurred, among the delays whose part is Cause.
 	Shard  uint32
 	Leader uint16
 	Peers  Peers // the nodes that were waited for; none for a delay on the gateway
@@ -77,7 +77,8 @@ func (l Leg) split(s Send, from, to time.Time, spent time.Duration, batches int)
 		all = append(all, d)
 	}
 
-	// Blame the current leader for the remaining time, unless a failover may have elected it after the delay.
+	// Blame the current leader for the remaining time, unless a failover may have made that node the leader only after the
+	// delay.
 	rest := delay{Wait{Part: Queue, Shard: l.Shard, Node: l.Leader}, spent}
 	if mayBeNew := s.Retried || len(l.Unanswered) > 0; !mayBeNew || slices.Contains(l.Unanswered, l.Leader) {
 		rest.Peers = Peers{l.Leader}

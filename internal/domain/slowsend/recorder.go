@@ -1,9 +1,9 @@
 // Package slowsend finds a node's slowest send, and explains where its time went.
 //
-// A send carries no trace, because a fast send must cost nothing, and a send that times out would
-// never bring its trace back. Instead, the gateway records when a slow [Send] began and ended, and
-// each leader records its own long [Wait]s. [Explain] matches the waits against the send's interval.
-// Package node/internal/observer fetches the waits from the shard's replicas, and writes the log line.
+// A send carries no trace, because tracing would add cost to fast sends, and a send that times out would never return its
+// trace. Instead, the gateway records when a slow [Send] began and ended, and each leader records its own long [Wait]s.
+// [Explain] matches the waits against the send's interval. Package node/internal/observer fetches the waits from the shard's
+// replicas, and writes the log line.
 package slowsend
 
 import (
@@ -32,7 +32,7 @@ type Send struct {
 // Took returns the send's total latency.
 func (s Send) Took() time.Duration { return s.Ended.Sub(s.Began) }
 
-// Outcomes of a Send, besides the code of an error.
+// Values of Send.Outcome. A send that was refused has its error code as the outcome instead.
 const (
 	Sent    = "sent"
 	Unknown = "unknown" // the send timed out, or its connection ended
@@ -49,8 +49,8 @@ func OutcomeOf(f *nodepb.Fault) string {
 	return f.GetCode()
 }
 
-// Recorder holds a node's slowest send and its recent waits. Any goroutine may call it. A nil
-// Recorder considers no send slow, and ignores loads.
+// Recorder stores a node's slowest send and its recent waits. It is safe for concurrent use. On a nil Recorder, IsSlow
+// returns false, and BeginLoad and EndLoad do nothing.
 type Recorder struct {
 	threshold atomic.Int64
 	noted     chan struct{}
@@ -59,8 +59,8 @@ type Recorder struct {
 	slowest Send
 	count   int // slow sends since the last Take
 	latest  map[waiter]Wait
-	past    []Wait // a ring of limits.SlowWaits, which drops the oldest
-	oldest  int    // index in past, once the ring is full
+	past    []Wait // a ring buffer of up to limits.SlowWaits waits; the oldest is overwritten
+	oldest  int    // index of the oldest wait in past, once the buffer is full
 }
 
 // NewRecorder returns a Recorder. The caller must call SetThreshold before using it.

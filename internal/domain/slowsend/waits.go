@@ -9,7 +9,7 @@ import (
 // Part is a component of a send's latency.
 type Part string
 
-// The parts. The time that no other part explains counts as Queue.
+// The parts of a send's latency. Time that no other part explains counts as Queue.
 const (
 	Queue       Part = "queue"
 	Load        Part = "load"
@@ -27,9 +27,9 @@ var Parts = []Part{Queue, Load, Hook, Sync, Replication}
 type Wait struct {
 	Part  Part      `json:"part"`
 	Shard uint32    `json:"-"`
-	Actor string    `json:"-"`     // set for a Load
+	Actor string    `json:"-"`     // set only if Part is Load
 	Batch uint64    `json:"batch"` // tells a leader's batches apart
-	Peers Peers     `json:"peers"` // for a Replication, the followers that had not responded
+	Peers Peers     `json:"peers"` // if Part is Replication, the followers that had not responded
 	Began time.Time `json:"began"`
 	Ended time.Time `json:"ended"` // zero while a load runs
 

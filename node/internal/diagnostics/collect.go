@@ -63,7 +63,7 @@ func (c Collector) Collect(ctx context.Context, withStatus bool) (Bundle, error)
 		"metrics.txt":    c.writeMetrics,
 		"log.txt":        c.Logs.general.copyTo,
 		"slow-sends.txt": c.Logs.slowSends.copyTo,
-		"goroutines.txt": profile("goroutine", 1), // format 2 prints arguments, which may be parts of a key
+		"goroutines.txt": profile("goroutine", 1), // pprof's debug=2 would print function arguments, which may be parts of a key
 		"heap.pprof":     profile("heap", 0),
 		"cpu.pprof":      profileCPU,
 	}
@@ -134,7 +134,7 @@ func asJSON(get func(context.Context) (any, error)) source {
 
 func writeJSON(w io.Writer, value any) error {
 	e := json.NewEncoder(w)
-	e.SetEscapeHTML(false) // an escaped & would end a URL for the redactor
+	e.SetEscapeHTML(false) // the redactor would take the backslash of an escaped & for the end of a URL
 	e.SetIndent("", "  ")
 	return e.Encode(value)
 }

@@ -23,10 +23,11 @@ type Logs struct{ general, slowSends ring }
 // Info level or above. Debug lines are left out because they quote what clients have sent.
 func (l *Logs) Tee(log *slog.Logger) *slog.Logger {
 	recent := slog.NewTextHandler(l, &slog.HandlerOptions{Level: slog.LevelInfo})
-	return slog.New(slog.NewMultiHandler(recent, log.Handler())) // the node's own output may block
+	// The in-memory handler runs first, because a write to the node's own log output may block.
+	return slog.New(slog.NewMultiHandler(recent, log.Handler()))
 }
 
-// Write takes one line from the handler.
+// Write stores one log line. The handler that Tee creates calls it once for each line.
 func (l *Logs) Write(line []byte) (int, error) {
 	if bytes.Contains(line, slowSendMark) {
 		l.slowSends.add(line)

@@ -13,7 +13,7 @@ var (
 	// at a quote and at a backslash, so that JSON stays valid.
 	urlPattern = regexp.MustCompile(`(://)([^\s"\\/]*@)?([^\s"\\/?#,]*)([/?#][^\s"\\]*)?`)
 	ipv4       = regexp.MustCompile(`\d{1,3}(\.\d{1,3}){3}`)
-	// ipv6 matches the full form and the forms with ::, but no time of day.
+	// ipv6 matches the full form of an address and the forms with ::. It does not match a time of day such as 12:34:56.
 	ipv6 = regexp.MustCompile(`(?i)([0-9a-f]{1,4}:){7,}[0-9a-f]{1,4}|([0-9a-f]{1,4}(:[0-9a-f]{1,4})*)?::([0-9a-f]{1,4}(:[0-9a-f]{1,4})*)?`)
 )
 

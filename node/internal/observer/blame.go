@@ -10,8 +10,8 @@ import (
 	"github.com/rookery-im/rookery/internal/domain/slowsend"
 )
 
-// OwnStalls is the shard under which a node records the stalls of its loops, whether or not they lead a shard.
-// No actor is in that shard.
+// OwnStalls is the shard number under which a node records the stalls of its own event loops, even of a loop that leads no
+// shard. No actor belongs to this shard number.
 const OwnStalls = placement.Control
 
 // stallShare sets when a leader is blamed: it must have stalled for more than 1/stallShare of a

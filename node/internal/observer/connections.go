@@ -24,7 +24,8 @@ func (o *Observer) Connections(ctx context.Context, q observe.ConnectionQuery) (
 	}
 
 	ofNode := q
-	if q.By != "" { // a value with small counts on each node can still have the largest total
+	// Ask each node for extra counts, because a value with a small count on every node can still have the largest total.
+	if q.By != "" {
 		ofNode.Limit = max(q.Limit, limits.ConnectionCounts)
 	}
 	answers, failures, err := askMembers(ctx, o, members, 0, func(ctx context.Context, s source) (observe.Connections, error) {
@@ -64,7 +65,8 @@ func (r remote) Connections(ctx context.Context, q observe.ConnectionQuery) (obs
 	return get[observe.Connections](ctx, r, "/actors/connections?"+q.Encode())
 }
 
-// Connections filters, sorts and counts outside the event loops, which only copy their records.
+// Connections answers the query for this node. The event loops only copy their connection records. Filtering, sorting and
+// counting happen outside the loops.
 func (l local) Connections(ctx context.Context, q observe.ConnectionQuery) (observe.Connections, error) {
 	select {
 	case l.inspections <- struct{}{}:
@@ -90,7 +92,7 @@ type tally struct {
 	total     int
 	rows      ranking[observe.Connection]
 	byText    map[string]int
-	byAddress map[[16]byte]int32 // contains no pointers, because the map can have a million entries
+	byAddress map[[16]byte]int32 // pointer-free, so that the garbage collector need not scan a million entries
 }
 
 func newTally(q observe.ConnectionQuery) *tally {

@@ -13,10 +13,12 @@ import (
 type local struct {
 	Shards
 	*observe.Meter
-	tracer      *observe.Tracer
-	stuck       func() error
-	walk        func(ctx context.Context, closed bool, visit func([]observe.Connection)) error
-	inspections chan struct{} // a semaphore: inspections compete with actors for the store's readers, and listings for the loops
+	tracer *observe.Tracer
+	stuck  func() error
+	walk   func(ctx context.Context, closed bool, visit func([]observe.Connection)) error
+	// inspections is a semaphore that limits concurrent actor inspections and connection listings. An inspection competes
+	// with the actors for the store's readers, and a listing takes time on the event loops.
+	inspections chan struct{}
 }
 
 // Measure fails during an endless step. Only steps that end are counted, so the node would look idle.

@@ -112,7 +112,7 @@ func askAll[T any](
 	return askMembers(ctx, o, view.Members, period, ask)
 }
 
-// askMembers is askAll for some of the nodes.
+// askMembers is like askAll, but queries only the given members.
 func askMembers[T any](
 	ctx context.Context, o *Observer, members []control.Member, period time.Duration, ask func(context.Context, source) (T, error),
 ) (answers []answer[T], failures []observe.Failure, err error) {

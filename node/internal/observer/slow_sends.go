@@ -136,7 +136,7 @@ func (o *Observer) fetchWaits(ctx context.Context, m control.Member, actor strin
 
 // waitsReport is a node's response to GET /actors/waits.
 type waitsReport struct {
-	Now   time.Time       `json:"now"` // the nodes' clocks may differ
+	Now   time.Time       `json:"now"` // the responding node's time, used to correct for clock skew
 	Waits []slowsend.Wait `json:"waits"`
 }
 

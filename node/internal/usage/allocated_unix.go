@@ -7,5 +7,6 @@ import (
 	"syscall"
 )
 
-// allocated returns the disk space of a file, as du does. Badger's memtable logs are sparse.
+// allocated returns the disk space that a file occupies, as du does. The file's length would be too high for Badger's
+// memtable logs, which are sparse files.
 func allocated(info fs.FileInfo) int64 { return info.Sys().(*syscall.Stat_t).Blocks * 512 }

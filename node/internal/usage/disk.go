@@ -17,11 +17,12 @@ import (
 	"github.com/rookery-im/rookery/persistence/store"
 )
 
-// measureDisk adds up the file sizes in the data directory, by kind of data. The store's table files mix several kinds,
-// so their total size is split in proportion to samples, which holds the sampled bytes of each kind.
+// measureDisk adds up the file sizes in the data directory, by kind of data. The store's table files mix several kinds, so
+// their total size is split among the kinds in proportion to the byte counts in the samples argument.
 func (m *Meter) measureDisk(samples map[string]int64) observe.Breakdown {
 	kinds := map[string]int64{"media files": m.MediaBytes()}
-	for _, folder := range []string{"tmp", "uploads"} { // skip the stored files, of which there may be millions
+	// Walk only the unfinished uploads. There may be millions of stored media files, and MediaBytes has their total size.
+	for _, folder := range []string{"tmp", "uploads"} {
 		walk(filepath.Join(m.Media, folder), func(_ string, bytes int64) { kinds["unfinished uploads"] += bytes })
 	}
 
@@ -32,7 +33,7 @@ func (m *Meter) measureDisk(samples map[string]int64) observe.Breakdown {
 		if path == m.Media {
 			continue
 		}
-		folder, _, _ := strings.Cut(part.Name(), "-") // each additional loop has log-N and store-N
+		folder, _, _ := strings.Cut(part.Name(), "-") // each additional event loop has the directories log-N and store-N
 		walk(path, func(name string, bytes int64) {
 			switch {
 			case folder == "log":

@@ -1,7 +1,8 @@
 // Package usage measures what fills one node's disk and memory, and finds its largest mailboxes.
 //
-// It keeps no counters, so it costs nothing until an operator asks. It reads what exists anyway: the sizes of files,
-// the indexes of the store's tables, and Go's heap profile. An event loop only passes the reads to its workers.
+// The package keeps no counters, so it costs nothing until an operator requests a measurement. It reads data that already
+// exists: the sizes of files, the indexes of the store's tables, and Go's heap profile. Reads of the store run on worker
+// goroutines, and an event loop only dispatches them.
 package usage
 
 import (
@@ -16,9 +17,9 @@ import (
 
 var errLoop = errors.New("one of its event loops does not respond")
 
-// Meter measures a node. Set all exported fields. Any goroutine may call it.
+// Meter measures a node's disk and memory usage. All exported fields must be set. A Meter is safe for concurrent use.
 type Meter struct {
-	Data, Media string       // directories
+	Data, Media string       // paths of the data directory and the media directory
 	MediaBytes  func() int64 // the total size of the stored media files
 	Stores      []*store.Store
 	// Shards returns the shards that the node leads, by number.

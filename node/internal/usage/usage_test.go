@@ -68,7 +68,7 @@ func TestCandidatesComeFirst(t *testing.T) {
 	}
 }
 
-// Each file counts once, also in the folders of a second loop and behind a link to another disk.
+// Each file is counted exactly once, including files in a second event loop's directories and files behind a symlink.
 func TestMeasureDisk(t *testing.T) {
 	const unit = 1 << 16
 	data, elsewhere := t.TempDir(), t.TempDir()
