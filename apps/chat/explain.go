@@ -47,8 +47,8 @@ var reasons = []struct {
 	{io.EOF, "the connection broke"},
 	{io.ErrUnexpectedEOF, "the connection broke"},
 	{net.ErrClosed, "the connection broke"},
-	{context.DeadlineExceeded, "no answer in time"},
-	{os.ErrDeadlineExceeded, "no answer in time"},
+	{context.DeadlineExceeded, "the request timed out"},
+	{os.ErrDeadlineExceeded, "the request timed out"},
 }
 
 // refusals gives the reasons of the encryption and of the server's rules a text that names the chat's commands.

@@ -234,7 +234,7 @@ func (e *Engine) sweep(now int64) {
 		switch c := &e.conns[e.swept]; {
 		case c.state == off:
 		case c.deadline != 0 && now > c.deadline:
-			e.lose(e.swept, errors.New("no answer in time"))
+			e.lose(e.swept, errors.New("the request timed out"))
 		case e.setup.isSimulated(c): // its worker may run at idle priority, and a browser times its own pings
 		case c.deadline == 0 && e.heartbeat > 0 && now-c.heardAt > int64(silentHeartbeats*e.heartbeat):
 			e.lose(e.swept, errors.New("silent for two heartbeats"))

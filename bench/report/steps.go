@@ -15,13 +15,13 @@ import (
 //   - A maximum is checked in every step of each run. A message that is still in flight at the end of a step
 //     counts with its latency so far.
 //   - A minimum for rate, visitsPerSecond or deliveriesPerSecond is checked only in steps whose target rate is
-//     higher. A server that stalls and catches up within the step meets the minimum, so only a latency threshold
-//     detects that outage. The closed-loop rate of the pairs scenario is always checked.
+//     above that minimum. A server that stalls and catches up within the step meets the minimum, so only a latency
+//     threshold detects that outage. The closed-loop rate of the pairs scenario is always checked.
 //   - If these rules select no step, the requirement is checked against the overall metric of the result.
 //   - A comparison checks each step that both runs have. It fails if only one run has the metric for that step.
-//     A count that is 0 in both runs meets ==0, and otherwise has the ratio 1.
+//     A count that is 0 in both runs meets the requirement ==0. For any other requirement, its ratio is 1.
 
-// The figures whose upper bounds hold for every step. Costs per message are not among
+// A maximum for these metrics is checked in every step. Costs per message are not among
 // them, because a ramp's first steps are meant to be less efficient.
 var (
 	stepLatency = regexp.MustCompile(`^(sent|deliver|receipt|visit)Ms\.(p\d+|max)$`)

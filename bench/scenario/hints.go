@@ -15,7 +15,7 @@ var hints = []struct{ sign, hint string }{
 	{"rate_limited", "the server's rate-sends, rate-frames, rate-requests or group-deliveries limit is reached"},
 	{"HTTP/1.1 429", "the server's handshakes-per-address or unauthenticated-per-address limit is reached: lower --at-once, and list a proxy in trusted-proxies"},
 	{"HTTP/1.1 503", "no node is serving, or the server's max-connections limit is reached"},
-	{"upgrading: no answer in time", "the server may be at its accept-rate or max-connections limit, or a proxy may be at its own limit"},
+	{"upgrading: the request timed out", "the server may be at its accept-rate or max-connections limit, or a proxy may be at its own limit"},
 	{"upgrading: the node ended the stream", "the server may be at its max-connections"},
 	{"refresh token were refused", "--addr and --admin may lead to different clusters"},
 	{"/v1/about: 401", "the server's admin-token-file is set: pass that token with --admin-token-file"},

@@ -21,7 +21,7 @@ func (r records) ask(ctx context.Context, ask *nodepb.Ask) (*nodepb.Answer, *nod
 	defer cancel()
 	answer, err := r.send(ctx, ask)
 	if err != nil {
-		return nil, fault.New(fault.Unavailable, "", "no answer in time; the call is safe to repeat")
+		return nil, fault.New(fault.Unavailable, "", "the request timed out; the call is safe to repeat")
 	}
 	return answer, answer.GetFault()
 }

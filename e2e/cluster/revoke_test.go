@@ -52,8 +52,8 @@ func TestClusterRolesAndRevocation(t *testing.T) {
 
 	gateway.Extra = nil
 	refusesToStart(gateway, "--roles gateway")
-	// When flags name the node's TLS files, as with an offline CA, the node does not check its own role. The data role must
-	// still be refused.
+	// A node does not check its own role if it gets its TLS files from flags, as with an offline CA. The other nodes must
+	// still refuse it the data role.
 	gateway.Args = gateway.Args[:len(gateway.Args)-2] // the token
 	gateway.Extra = []string{
 		"--cluster-key", gateway.TLSFile("cluster.key"), "--node-ca", gateway.TLSFile("ca.pem"),

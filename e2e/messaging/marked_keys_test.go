@@ -31,8 +31,8 @@ func getsKey(r harness.KeyReader, from string) {
 }
 
 // A message that carries an encryption key must never be blocked, so it bypasses the before-send hook. A sender could
-// disguise ordinary text as a key to avoid the hook. The server therefore adds the mention *key, which tells apps not
-// to display the message.
+// disguise ordinary text as a key to avoid the hook. The server therefore adds the marker "*key" to the message's
+// mentions, which tells apps not to display the message.
 func TestKeysPassTheHookWithAMark(t *testing.T) {
 	t.Parallel()
 	hook := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the hook was asked") }))

@@ -131,7 +131,7 @@ const (
 )
 
 // ErrSilent means that no response arrived in time.
-var ErrSilent = errors.New("no answer in time")
+var ErrSilent = errors.New("the request timed out")
 
 func (l *Line) exchange(text []byte, x *Exchange) error {
 	if err := l.dial(); err != nil {

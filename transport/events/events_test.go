@@ -297,7 +297,7 @@ func TestStreamThatCannotBegin(t *testing.T) {
 		"no leader":     {closing(1013), "unavailable : because", []string{"opened 1", "closed 1"}},
 		"loop is full":  {func(w *world) { w.setFull(true) }, "unavailable : the node is overloaded", nil},
 		"node is full":  {func(w *world) { w.noSlot = errors.New("no slot") }, "unavailable : no slot", nil},
-		"nothing comes": {func(w *world) { w.answer = func(uint64, Hello) {} }, "unavailable : no answer in time", []string{"opened 1", "closed 1"}},
+		"nothing comes": {func(w *world) { w.answer = func(uint64, Hello) {} }, "unavailable : the request timed out", []string{"opened 1", "closed 1"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

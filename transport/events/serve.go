@@ -68,7 +68,7 @@ func (s *Streams) await(r *http.Request, st *stream) *nodepb.Fault {
 		select {
 		case <-st.changed:
 		case <-late.C:
-			return fault.New(fault.Unavailable, "", "no answer in time")
+			return fault.New(fault.Unavailable, "", "the request timed out")
 		case <-r.Context().Done():
 			return fault.New(fault.Unavailable, "", "the client has gone")
 		}

@@ -109,7 +109,7 @@ test("a connection is listed and counted, its close is shown, and its client's n
 test("quarantined actors are listed while there are any, and a cause stays text", async () => {
   const time = new Date().toISOString();
   const actors = [{ actor: "bob", kind: "user", shard: 3, node: 1, cause: "<b>damaged</b>", since: time, retryAt: time, parked: 12 }];
-  const json = { actors, total: 1, unanswered: [{ node: 2, error: "no answer in time" }] };
+  const json = { actors, total: 1, unanswered: [{ node: 2, error: "the request timed out" }] };
   await page.route(/actors:quarantined/, (route) => route.fulfill({ json }));
   await shows(card("Quarantined actors"), /bob.*12<b>damaged<\/b>.*Node 2 did not answer/);
   await checkAppearance("quarantine");

@@ -64,8 +64,8 @@ func (c *Conversation) lifetimeAt(at uint64) Lifetime {
 // the one this device knows. The timer applies from that message onward, so it deletes no earlier messages.
 func (m *Model) adoptMissedTimer(c *Conversation, e Arrived) []Effect {
 	stated, known := e.Body.Lifetime, c.lifetimeAt(e.Time)
-	// A timer cannot have been set after the message that carries it. If SetAt says so, SetAt is unreliable, and the
-	// carried timer may be older than the timers that this device knows.
+	// A timer cannot have been set after the message that carries it. So a SetAt that is not earlier than the message is
+	// unreliable, and the carried timer may be older than the timers that this device knows.
 	isMisdated := stated.SetAt >= e.Time && c.HasTimers()
 	isNews := stated.SetAt > known.SetAt && stated.Seconds != known.Seconds && !isMisdated
 	isTrusted := !e.Paged && e.Body.Warning() == ""

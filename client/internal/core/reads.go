@@ -139,7 +139,7 @@ func (rs *reads) refused(ref uint32, e *clientpb.Error) {
 	rs.inbox.ephemeralEvent(&Refused{What: "read", Refusal: e})
 }
 
-// next is when a mark must be resent, or its ping is due.
+// next returns the earliest time at which keep must resend a read mark, or send the ping that confirms one.
 func (rs *reads) next() time.Time {
 	var next time.Time
 	for _, r := range rs.by {

@@ -51,7 +51,7 @@ func TestConnectionsOfAllNodes(t *testing.T) {
 			[]observe.Connection{{User: "di", Address: office, Client: "a/1", AgeSeconds: 9, UnsentBytes: 5}},
 			[]observe.Connection{{User: "new", ClosedAt: time.Now().Add(time.Second)}})
 
-		const missing = "[{3 its version is too old for this request} {4 no answer in time}]"
+		const missing = "[{3 its version is too old for this request} {4 the request timed out}]"
 		for query, want := range map[string]string{
 			"":                           "4 [di@2 cy@1 +49@1 al@1] [] " + missing,
 			"limit=1":                    "4 [di@2] [] " + missing,

@@ -83,7 +83,7 @@ func TestTraceMergesTheNodesThatAnswer(t *testing.T) {
 			return nil
 		})
 		want := []string{
-			"started 0", "unanswered 3 connection refused", "unanswered 4 no answer in time",
+			"started 0", "unanswered 3 connection refused", "unanswered 4 the request timed out",
 			"written 2", "written 1", "written 2", "ended 0",
 		}
 		if err != nil || !slices.Equal(got, want) {

@@ -137,7 +137,7 @@ func (r remote) Trace(ctx context.Context, user string, period time.Duration, em
 func explain(err error) string {
 	switch {
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
-		return "no answer in time"
+		return "the request timed out"
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		return "the connection to it was closed"
 	case errors.Is(err, fs.ErrNotExist): // the node responded with 404

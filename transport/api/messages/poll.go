@@ -57,7 +57,7 @@ func await(ctx context.Context, c *rest.Call, list *nodepb.List) (rest.Reply, st
 			continue
 		case err != nil:
 			c.Log.Warn("a user's actor did not answer in time", "route", c.R.Pattern, "err", err)
-			return rest.Reply{}, "", fault.New(fault.Unavailable, "", "no answer in time")
+			return rest.Reply{}, "", fault.New(fault.Unavailable, "", "the request timed out")
 		case answer.GetFault() != nil:
 			return rest.Reply{}, "", answer.GetFault()
 		case answer.GetWoken() != nil:

@@ -32,7 +32,7 @@ func (c *Call) Ask(e Effect, q *nodepb.Ask) (*nodepb.Answer, *nodepb.Fault) {
 		if e == Writes {
 			return nil, outcomeUnknown()
 		}
-		return nil, fault.New(fault.Unavailable, "", "no answer in time")
+		return nil, fault.New(fault.Unavailable, "", "the request timed out")
 	}
 	if f := answer.GetFault(); f != nil {
 		return nil, f
@@ -94,7 +94,7 @@ func (c *Call) Account() (uint64, *nodepb.Fault) {
 }
 
 func outcomeUnknown() *nodepb.Fault {
-	return fault.New(fault.Unavailable, fault.ReasonOutcomeUnknown, "no answer in time: it may or may not have happened")
+	return fault.New(fault.Unavailable, fault.ReasonOutcomeUnknown, "the request timed out, and may or may not have taken effect")
 }
 
 // Unexpected is the fault for an answer of the wrong type, which is a bug. Only
