@@ -350,7 +350,7 @@ export class ServerCalls extends Transport {
     }, options);
   }
 
-  /** Delete a group. The server keeps a group's history after the group is closed, or after its last member leaves. You can also use this call to erase such a history. */
+  /** Delete a group. The server keeps a group's history after the group is closed, or after its last member leaves. You can also use this call to erase the history of a closed or empty group. */
   deleteGroup(group: string, options?: CallOptions): Promise<void> {
     return this.call({
       method: "DELETE",

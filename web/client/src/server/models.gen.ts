@@ -92,12 +92,12 @@ export interface Message {
   replyTo?: string;
   /** The user who removed the message, or `*` if the backend removed it. Present only in a `delete` that the server generated. */
   removedBy?: string;
-  /** The time at which the message expires because of the `ttl` that its sender set. The format is the same as for `time`. Present only for a message in a mailbox. */
+  /** The message's expiry time, based on the `ttl` that its sender set. The format is the same as for `time`. Present only for a message in a mailbox. */
   expires?: bigint;
-  /** The id of the first device of the sender's account. Present only in a direct message that was sent through the server API (device 0), and only if an earlier account had the sender's user id. */
+  /** The id of the first device of the sender's account. Only direct messages sent through the server API (device 0) can have this field. It is present if an earlier account had the sender's user id. */
   firstDevice?: number;
   lifetime?: Lifetime;
-  /** The ids of the mentioned users, or a marker that the server adds. The marker `*key` means that the message claims to carry an encryption key, and therefore bypassed the before-send hook or the operator's rules for users. Never display such a message. The marker `*restricted` means that the sender may send only reactions and deletions. The server cannot check this in an encrypted message, so the receiver must drop a marked message of any other type. */
+  /** The ids of the mentioned users, or a marker that the server adds. The marker `*key` means that the message claims to carry an encryption key, and therefore bypassed the before-send hook or the `users-cannot` setting. Never display such a message. The marker `*restricted` means that the sender may send only reactions and deletions. The server cannot enforce that restriction on an encrypted message, so the receiver must drop a `*restricted` message unless it is a reaction or a deletion. */
   mentions?: string[];
   /** The payload. If the sender provided a separate payload for each device, this is the payload for this device. */
   payload?: Uint8Array;
@@ -111,7 +111,7 @@ export type Role = "OWNER" | "ADMIN" | "MEMBER";
 export interface Member {
   user: string;
   role: Role;
-  /** The group's `epoch` at the latest change that concerns this member. Joining counts as a change, and so does any actual or possible change to the member's devices or keys. Present only in an encrypted group. */
+  /** The group's `epoch` when this member joined, or when the member's devices or keys last changed, whichever is later. A possible change to the devices or keys also counts. Present only in an encrypted group. */
   epoch?: bigint;
 }
 
@@ -133,7 +133,7 @@ export interface GroupSettings {
 
 export interface MembersAdded {
   users?: string[];
-  /** The role of each added user whose role is not `MEMBER`, keyed by user id. */
+  /** The roles of the added users, keyed by user id. Users with the role `MEMBER` are omitted. */
   roles?: Record<string, Role>;
 }
 
@@ -161,7 +161,7 @@ export interface GroupEvent {
   roleChanged?: RolesChanged;
   updated?: GroupSettings;
   deleted?: Record<string, unknown>;
-  /** Set together with `deleted` if the group was closed rather than deleted. A closed group can still be read. */
+  /** True if the group was closed rather than deleted. The event then has both `closed` and `deleted`. A closed group can still be read. */
   closed?: boolean;
 }
 
@@ -306,7 +306,7 @@ export interface ReportedMessage {
   id: string;
   kind?: Kind;
   payload?: Uint8Array;
-  /** When the report was filed, the server compared this message with its own copy. True if that copy confirmed that the reported user wrote the message. Absent if the server had no plaintext copy. */
+  /** When the report was filed, the server compared this message with its own copy. True if the server's copy confirmed that the reported user wrote the message. Absent if the server had no plaintext copy. */
   matches?: boolean;
 }
 
@@ -320,7 +320,7 @@ export interface Report {
   conversation?: Conversation;
   /** The reporter's copies of the reported messages. If the chat is encrypted, the copies are decrypted. */
   messages: ReportedMessage[];
-  /** A warning that the reporter supplied these messages, so they do not prove what the reported user wrote. */
+  /** A warning that these messages come from the reporter, and therefore do not prove what the reported user wrote. */
   notice: string;
 }
 
@@ -341,12 +341,12 @@ export interface TimerChange {
   time: bigint;
 }
 
-/** The error code that explains why this user was not added. If you retry a call that creates a group, the response normally omits the code. It includes the code only if the call uses a group key and the user still cannot be added. */
+/** The error code that explains why this user was not added. If you retry a call that creates a group, the response normally omits the code. A retry returns the code only if the call uses a group key and the user still cannot be added. */
 export type NotAddedCode = "not_found" | "permission_denied" | "failed_precondition" | "rate_limited";
 
 export interface NotAdded {
   user: string;
-  /** The error code that explains why this user was not added. If you retry a call that creates a group, the response normally omits the code. It includes the code only if the call uses a group key and the user still cannot be added. */
+  /** The error code that explains why this user was not added. If you retry a call that creates a group, the response normally omits the code. A retry returns the code only if the call uses a group key and the user still cannot be added. */
   code?: NotAddedCode;
   reason?: string;
 }
@@ -366,7 +366,7 @@ export interface Group {
   data?: Record<string, unknown>;
   /** The group key, which is the application's own identifier for the group. Returned only to a backend. */
   key?: string;
-  /** True if a backend has closed the group. Changes to a closed group return 409 with the reason `group_closed`, except that a backend can still remove members. */
+  /** True if a backend has closed the group. A request to change a closed group returns 409 with the reason `group_closed`. As an exception, a backend can still remove members. */
   closed?: boolean;
   /** The number of members. It can be 0 only in a closed group. */
   memberCount: number;
@@ -507,7 +507,7 @@ export interface WebhookMessage {
   replyTo?: string;
   /** The media ids of the files that the payload refers to. */
   media?: string[];
-  /** The ids of the mentioned users, or a marker that the server adds. The marker `*key` means that the message claims to carry an encryption key, and therefore bypassed the before-send hook or the operator's rules for users. Never display such a message. The marker `*restricted` means that the sender may send only reactions and deletions. The server cannot check this in an encrypted message, so the receiver must drop a marked message of any other type. */
+  /** The ids of the mentioned users, or a marker that the server adds. The marker `*key` means that the message claims to carry an encryption key, and therefore bypassed the before-send hook or the `users-cannot` setting. Never display such a message. The marker `*restricted` means that the sender may send only reactions and deletions. The server cannot enforce that restriction on an encrypted message, so the receiver must drop a `*restricted` message unless it is a reaction or a deletion. */
   mentions?: string[];
   removedBy?: string;
 }
@@ -547,7 +547,7 @@ export interface WebhookGroupChange {
   roleChanged?: RolesChanged;
   updated?: GroupSettings;
   deleted?: Record<string, unknown>;
-  /** Set together with `deleted` if the group was closed rather than deleted. A closed group can still be read. */
+  /** True if the group was closed rather than deleted. The event then has both `closed` and `deleted`. A closed group can still be read. */
   closed?: boolean;
 }
 
@@ -600,9 +600,9 @@ export interface ReadHistoryParams {
 }
 
 export interface RemoveMessageParams {
-  /** Removes the message only if this user wrote it. In a deleted group, the server may no longer be able to look up a plaintext message by its id. The server then trusts this value, and sends the group's former members a `delete` on behalf of this user. */
+  /** Removes the message only if this user wrote it. In a deleted group, the server may no longer be able to look up a plaintext message by its id. The server then assumes that this user is the author, and sends the group's former members a `delete` on the user's behalf. */
   author?: string;
-  /** Also removes encrypted edits that were made with a 0.2 SDK. That SDK did not tell the server which message an edit belongs to. The server therefore removes all later encrypted changes that the author sent to this conversation with that SDK. Changes are edits, reactions, deletions and timer changes. */
+  /** Also removes encrypted edits that were made with a 0.2 SDK. That SDK did not tell the server which message an edit belongs to. The server therefore removes every encrypted edit, reaction, deletion and timer change that the author sent with that SDK. This applies only to this conversation, and only to changes that were sent after the message. */
   olderChanges?: boolean;
   /** Also deletes the files that the message refers to, if the message's author uploaded them. The call returns 409 if the server no longer knows which files the message refers to. */
   media?: boolean;

@@ -206,8 +206,8 @@ class ServerClient(BlockingTransport):
         """Remove a message for everyone. The call can remove any message of the direct chat or group, regardless of its author. The user in the path does not have to be a member of the group. After a group is deleted, the call still works for the period given by the `time-to-live` setting.
 
         Args:
-            author: Removes the message only if this user wrote it. In a deleted group, the server may no longer be able to look up a plaintext message by its id. The server then trusts this value, and sends the group's former members a `delete` on behalf of this user.
-            older_changes: Also removes encrypted edits that were made with a 0.2 SDK. That SDK did not tell the server which message an edit belongs to. The server therefore removes all later encrypted changes that the author sent to this conversation with that SDK. Changes are edits, reactions, deletions and timer changes.
+            author: Removes the message only if this user wrote it. In a deleted group, the server may no longer be able to look up a plaintext message by its id. The server then assumes that this user is the author, and sends the group's former members a `delete` on the user's behalf.
+            older_changes: Also removes encrypted edits that were made with a 0.2 SDK. That SDK did not tell the server which message an edit belongs to. The server therefore removes every encrypted edit, reaction, deletion and timer change that the author sent with that SDK. This applies only to this conversation, and only to changes that were sent after the message.
             media: Also deletes the files that the message refers to, if the message's author uploaded them. The call returns 409 if the server no longer knows which files the message refers to.
         """
         self._call(NoneType, Request(
@@ -555,7 +555,7 @@ class ServerClient(BlockingTransport):
         self,
         group: str,
     ) -> None:
-        """Delete a group. The server keeps a group's history after the group is closed, or after its last member leaves. You can also use this call to erase such a history."""
+        """Delete a group. The server keeps a group's history after the group is closed, or after its last member leaves. You can also use this call to erase the history of a closed or empty group."""
         self._call(NoneType, Request(
             "DELETE", "/groups/{group}",
             path={"group": group},
@@ -947,8 +947,8 @@ class AsyncServerClient(AsyncTransport):
         """Remove a message for everyone. The call can remove any message of the direct chat or group, regardless of its author. The user in the path does not have to be a member of the group. After a group is deleted, the call still works for the period given by the `time-to-live` setting.
 
         Args:
-            author: Removes the message only if this user wrote it. In a deleted group, the server may no longer be able to look up a plaintext message by its id. The server then trusts this value, and sends the group's former members a `delete` on behalf of this user.
-            older_changes: Also removes encrypted edits that were made with a 0.2 SDK. That SDK did not tell the server which message an edit belongs to. The server therefore removes all later encrypted changes that the author sent to this conversation with that SDK. Changes are edits, reactions, deletions and timer changes.
+            author: Removes the message only if this user wrote it. In a deleted group, the server may no longer be able to look up a plaintext message by its id. The server then assumes that this user is the author, and sends the group's former members a `delete` on the user's behalf.
+            older_changes: Also removes encrypted edits that were made with a 0.2 SDK. That SDK did not tell the server which message an edit belongs to. The server therefore removes every encrypted edit, reaction, deletion and timer change that the author sent with that SDK. This applies only to this conversation, and only to changes that were sent after the message.
             media: Also deletes the files that the message refers to, if the message's author uploaded them. The call returns 409 if the server no longer knows which files the message refers to.
         """
         await self._call(NoneType, Request(
@@ -1296,7 +1296,7 @@ class AsyncServerClient(AsyncTransport):
         self,
         group: str,
     ) -> None:
-        """Delete a group. The server keeps a group's history after the group is closed, or after its last member leaves. You can also use this call to erase such a history."""
+        """Delete a group. The server keeps a group's history after the group is closed, or after its last member leaves. You can also use this call to erase the history of a closed or empty group."""
         await self._call(NoneType, Request(
             "DELETE", "/groups/{group}",
             path={"group": group},

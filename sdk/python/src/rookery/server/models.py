@@ -115,12 +115,12 @@ class Message(Model):
     removed_by: str | None = None
     """The user who removed the message, or `*` if the backend removed it. Present only in a `delete` that the server generated."""
     expires: int | None = None
-    """The time at which the message expires because of the `ttl` that its sender set. The format is the same as for `time`. Present only for a message in a mailbox."""
+    """The message's expiry time, based on the `ttl` that its sender set. The format is the same as for `time`. Present only for a message in a mailbox."""
     first_device: int | None = None
-    """The id of the first device of the sender's account. Present only in a direct message that was sent through the server API (device 0), and only if an earlier account had the sender's user id."""
+    """The id of the first device of the sender's account. Only direct messages sent through the server API (device 0) can have this field. It is present if an earlier account had the sender's user id."""
     lifetime: Lifetime | None = None
     mentions: list[str] = field(default_factory=list)
-    """The ids of the mentioned users, or a marker that the server adds. The marker `*key` means that the message claims to carry an encryption key, and therefore bypassed the before-send hook or the operator's rules for users. Never display such a message. The marker `*restricted` means that the sender may send only reactions and deletions. The server cannot check this in an encrypted message, so the receiver must drop a marked message of any other type."""
+    """The ids of the mentioned users, or a marker that the server adds. The marker `*key` means that the message claims to carry an encryption key, and therefore bypassed the before-send hook or the `users-cannot` setting. Never display such a message. The marker `*restricted` means that the sender may send only reactions and deletions. The server cannot enforce that restriction on an encrypted message, so the receiver must drop a `*restricted` message unless it is a reaction or a deletion."""
     payload: bytes | None = field(default=None, repr=False)
     """The payload. If the sender provided a separate payload for each device, this is the payload for this device."""
 
@@ -137,7 +137,7 @@ class Member(Model):
     user: str
     role: Role
     epoch: int | None = None
-    """The group's `epoch` at the latest change that concerns this member. Joining counts as a change, and so does any actual or possible change to the member's devices or keys. Present only in an encrypted group."""
+    """The group's `epoch` when this member joined, or when the member's devices or keys last changed, whichever is later. A possible change to the devices or keys also counts. Present only in an encrypted group."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -161,7 +161,7 @@ class GroupSettings(Model):
 class MembersAdded(Model):
     users: list[str] = field(default_factory=list)
     roles: dict[str, Role] | None = None
-    """The role of each added user whose role is not `MEMBER`, keyed by user id."""
+    """The roles of the added users, keyed by user id. Users with the role `MEMBER` are omitted."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -192,7 +192,7 @@ class GroupEvent(Model):
     updated: GroupSettings | None = None
     deleted: dict[str, Any] | None = None
     closed: bool = False
-    """Set together with `deleted` if the group was closed rather than deleted. A closed group can still be read."""
+    """True if the group was closed rather than deleted. The event then has both `closed` and `deleted`. A closed group can still be read."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -355,7 +355,7 @@ class ReportedMessage(Model):
     kind: Kind | None = None
     payload: bytes | None = field(default=None, repr=False)
     matches: bool | None = None
-    """When the report was filed, the server compared this message with its own copy. True if that copy confirmed that the reported user wrote the message. Absent if the server had no plaintext copy."""
+    """When the report was filed, the server compared this message with its own copy. True if the server's copy confirmed that the reported user wrote the message. Absent if the server had no plaintext copy."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -370,7 +370,7 @@ class Report(Model):
     messages: list[ReportedMessage]
     """The reporter's copies of the reported messages. If the chat is encrypted, the copies are decrypted."""
     notice: str
-    """A warning that the reporter supplied these messages, so they do not prove what the reported user wrote."""
+    """A warning that these messages come from the reporter, and therefore do not prove what the reported user wrote."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -395,14 +395,14 @@ class TimerChange(Model):
 
 
 NotAddedCode = Literal["not_found", "permission_denied", "failed_precondition", "rate_limited"]
-"""The error code that explains why this user was not added. If you retry a call that creates a group, the response normally omits the code. It includes the code only if the call uses a group key and the user still cannot be added."""
+"""The error code that explains why this user was not added. If you retry a call that creates a group, the response normally omits the code. A retry returns the code only if the call uses a group key and the user still cannot be added."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class NotAdded(Model):
     user: str
     code: NotAddedCode | None = None
-    """The error code that explains why this user was not added. If you retry a call that creates a group, the response normally omits the code. It includes the code only if the call uses a group key and the user still cannot be added."""
+    """The error code that explains why this user was not added. If you retry a call that creates a group, the response normally omits the code. A retry returns the code only if the call uses a group key and the user still cannot be added."""
     reason: str | None = None
 
 
@@ -423,7 +423,7 @@ class Group(Model):
     key: str | None = None
     """The group key, which is the application's own identifier for the group. Returned only to a backend."""
     closed: bool = False
-    """True if a backend has closed the group. Changes to a closed group return 409 with the reason `group_closed`, except that a backend can still remove members."""
+    """True if a backend has closed the group. A request to change a closed group returns 409 with the reason `group_closed`. As an exception, a backend can still remove members."""
     member_count: int
     """The number of members. It can be 0 only in a closed group."""
     order: int
@@ -582,7 +582,7 @@ class WebhookMessage(Model):
     media: list[str] = field(default_factory=list)
     """The media ids of the files that the payload refers to."""
     mentions: list[str] = field(default_factory=list)
-    """The ids of the mentioned users, or a marker that the server adds. The marker `*key` means that the message claims to carry an encryption key, and therefore bypassed the before-send hook or the operator's rules for users. Never display such a message. The marker `*restricted` means that the sender may send only reactions and deletions. The server cannot check this in an encrypted message, so the receiver must drop a marked message of any other type."""
+    """The ids of the mentioned users, or a marker that the server adds. The marker `*key` means that the message claims to carry an encryption key, and therefore bypassed the before-send hook or the `users-cannot` setting. Never display such a message. The marker `*restricted` means that the sender may send only reactions and deletions. The server cannot enforce that restriction on an encrypted message, so the receiver must drop a `*restricted` message unless it is a reaction or a deletion."""
     removed_by: str | None = None
 
 
@@ -626,7 +626,7 @@ class WebhookGroupChange(Model):
     updated: GroupSettings | None = None
     deleted: dict[str, Any] | None = None
     closed: bool = False
-    """Set together with `deleted` if the group was closed rather than deleted. A closed group can still be read."""
+    """True if the group was closed rather than deleted. The event then has both `closed` and `deleted`. A closed group can still be read."""
 
 
 WebhookData = WebhookMessage | WebhookReceipt | WebhookUser | WebhookDevice | WebhookGroupChange | Report | dict[str, Any]
