@@ -13,9 +13,7 @@ func (m *Machine) hasMissedTimer(l *line) bool {
 
 	timers := m.timersOf(l.Conversation)
 	if setAt >= l.Time && len(timers) > 0 {
-		// The timer change is not dated before the message that carries it, so a clock was wrong. The change may really be
-		// older than the known changes.
-		return false
+		return false // the change was dated by a wrong clock, so it may be older than the known changes
 	}
 	known := lastBefore(timers, l.Time)
 	if known == nil {
@@ -24,8 +22,7 @@ func (m *Machine) hasMissedTimer(l *line) bool {
 	return known.seconds != int64(l.Lifetime.Seconds) && setAt > known.setAt()
 }
 
-// setAt returns when a member set a timer, or 0 if the timer is known only from the server. A timer from adoptedTimer
-// has Order 0, and its time is in Lifetime.Time.
+// setAt returns when a member set a timer, or 0 if the timer is known only from the server. An adopted timer has no order.
 func (l *line) setAt() number {
 	if l.Order == 0 {
 		return number(l.Lifetime.Time)
