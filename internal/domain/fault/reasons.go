@@ -92,6 +92,6 @@ const (
 	ReasonDiskFull = "disk_full"
 	// unavailable: Every copy of a file is missing or damaged. Retrying does not help. Ask the sender to send the file again.
 	ReasonFileLost = "file_lost"
-	// unavailable: A REST request may or may not have succeeded. If the request sent a message, resend it with the same id. If the request removed a device, retry it.
+	// unavailable: A REST request may or may not have succeeded. If the request sent a message, resend it with the same id. Retry a request to remove a device.
 	ReasonOutcomeUnknown = "outcome_unknown"
 )
