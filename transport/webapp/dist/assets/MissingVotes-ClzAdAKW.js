@@ -1,1 +1,0 @@
-import{Fr as e,Wa as t,li as n,on as r}from"./main-CjXFDzLt.js";function i({poll:i}){return t(i,r(i.chat)?.marks?.outside)?e(`span`,{class:`hint`,children:n(`Some earlier votes may be missing on this device.`)}):null}export{i as t};

@@ -1,1 +1,0 @@
-import{Pn as e,Tn as t,Vn as n,li as r,xr as i}from"./main-CjXFDzLt.js";function a({chat:t,id:r}){n(),e(t,r)}function o(e){return e.from===i()?r(`You`):t(e)}export{o as n,a as t};

@@ -1,0 +1,1 @@
+import{Fo as e}from"./main-Q0zXH9ZS.js";function t(t,n){e(()=>{let e=t.current;if(!e?.parentElement)return;e.parentElement.style.height=`${e.parentElement.offsetHeight}px`,e.style.height=``;let n=e.offsetHeight-e.clientHeight;e.value&&(e.style.height=`${e.scrollHeight+n}px`),e.parentElement.style.height=``},n)}export{t};

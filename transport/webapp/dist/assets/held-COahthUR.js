@@ -1,1 +1,0 @@
-export{xi as countStored}from"./main-CjXFDzLt.js";

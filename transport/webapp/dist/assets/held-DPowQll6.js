@@ -1,0 +1,1 @@
+export{xi as countStored}from"./main-Q0zXH9ZS.js";

@@ -1,1 +1,0 @@
-import{Ut as e,mi as t}from"./main-CjXFDzLt.js";import{f as n,h as r,m as i,p as a}from"./vault-DWDOH2Bm.js";var o=`timers.jsonl`,s=(e,t)=>e.time-t.time,c=e=>a(t(),e),l=e=>r(t(),e),u=()=>n(t());function d(n,r){for(let{device:t,finished:n}of e.all())n&&e.set(t,void 0);return i(t(),n,r)}export{l as a,d as i,u as n,o,c as r,s as t};

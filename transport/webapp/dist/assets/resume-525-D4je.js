@@ -1,0 +1,1 @@
+import{DeleteAccount as e}from"./account-YnRQArvL.js";import{Fr as i,Yn as r}from"./main-Q0zXH9ZS.js";import{n,t}from"./provider-B-Sduuc_.js";async function a(a){let o=n();o?.attempt?.purpose===`delete`&&r(i(e,{issuerToken:(await t(a,o)).issuerToken}))}export{a as resume};

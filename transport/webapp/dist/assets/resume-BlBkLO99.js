@@ -1,1 +1,0 @@
-import{DeleteAccount as e}from"./account-CQ4r4Fxh.js";import{Fr as i,Yn as r}from"./main-CjXFDzLt.js";import{n,t}from"./provider-C6rkWYLF.js";async function a(a){let o=n();o?.attempt?.purpose===`delete`&&r(i(e,{issuerToken:(await t(a,o)).issuerToken}))}export{a as resume};

@@ -1,2 +1,0 @@
-const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["./Report-yIspWeL6.js","./main-CjXFDzLt.js","./rolldown-runtime-BLXQ4ufn.js","./index-DV6j3vBs.js","./main-BpU4eORQ.css","./parts-CtIf9gry.js","./parts-BWE6nTQJ.css"])))=>i.map(i=>d[i]);
-import{r,t}from"./index-DV6j3vBs.js";import{Fr as n,Gn as e,Yn as i,rn as a}from"./main-CjXFDzLt.js";var o=a(()=>r().then(()=>t(()=>import(`./Report-yIspWeL6.js`),__vite__mapDeps([0,1,2,3,4,5,6]),import.meta.url)).then(r=>r.Report),e);function s(r,t,e){i(n(o,{user:r,chat:t,message:e}))}export{s as t};

@@ -1,0 +1,2 @@
+const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["./Report-CZ5379dV.js","./main-Q0zXH9ZS.js","./rolldown-runtime-BLXQ4ufn.js","./index-DiUNYGRF.js","./main-BpU4eORQ.css","./parts-BdO2dvBE.js","./parts-BWE6nTQJ.css"])))=>i.map(i=>d[i]);
+import{r,t}from"./index-DiUNYGRF.js";import{Fr as n,Gn as e,Yn as i,rn as a}from"./main-Q0zXH9ZS.js";var o=a(()=>r().then(()=>t(()=>import(`./Report-CZ5379dV.js`),__vite__mapDeps([0,1,2,3,4,5,6]),import.meta.url)).then(r=>r.Report),e);function s(r,t,e){i(n(o,{user:r,chat:t,message:e}))}export{s as t};

@@ -1,1 +1,0 @@
-import{on as e,tt as t}from"./main-CjXFDzLt.js";function n(t,n){return e(t)?.starred?.includes(n)??!1}async function r(e,n,r){await t(e,Object.fromEntries(n.map(e=>[`star:${e}`,r])))}export{r as n,n as t};

@@ -1,0 +1,1 @@
+export{I as ZipReader,L as getEntryDataDescriptorLength}from"./zip-BCqIvg-2.js";

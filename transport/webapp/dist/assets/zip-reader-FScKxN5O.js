@@ -1,1 +1,0 @@
-export{I as ZipReader,L as getEntryDataDescriptorLength}from"./zip-bs_C4FFC.js";
