@@ -28,6 +28,9 @@ const (
 	CloseReason      = 123  // bytes of a close reason that are kept, as in a close frame
 	ClientNames      = 4096 // distinct client names among the sessions of one loop
 
+	ListingMax      = 20 * time.Second // how much longer than ObserveTimeout a listing of connections may take while it advances
+	ListingProgress = time.Second      // how often a node reports that its listing advances
+
 	TraceDefault = time.Minute
 	TraceMax     = time.Hour
 	TraceEvery   = 200 * time.Millisecond // a node passes on its events, or shows that it is alive

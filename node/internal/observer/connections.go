@@ -2,10 +2,13 @@ package observer
 
 import (
 	"context"
+	"encoding/json"
+	"io"
 	"net/netip"
 	"slices"
 	"strconv"
 	"sync"
+	"time"
 
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/internal/domain/limits"
@@ -28,13 +31,24 @@ func (o *Observer) Connections(ctx context.Context, q observe.ConnectionQuery) (
 	if q.By != "" {
 		ofNode.Limit = max(q.Limit, limits.ConnectionCounts)
 	}
-	answers, failures, err := askMembers(ctx, o, members, 0, func(ctx context.Context, s source) (observe.Connections, error) {
-		return s.Connections(ctx, ofNode)
+	answers, failures, err := askMembers(ctx, o, members, limits.ListingMax, func(ctx context.Context, s source) (observe.Connections, error) {
+		return listUnlessStalled(ctx, s, ofNode)
 	})
 
 	all := merge(q, answers)
 	all.Unanswered = failures
 	return all, err
+}
+
+// listUnlessStalled gives up on a node that makes no progress for limits.ObserveTimeout. A fixed timeout would be either
+// too short for millions of connections on busy event loops, or needlessly long for a node that hangs.
+func listUnlessStalled(ctx context.Context, s source, q observe.ConnectionQuery) (observe.Connections, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stall := time.AfterFunc(limits.ObserveTimeout, cancel)
+	defer stall.Stop()
+
+	return s.Connections(ctx, q, func() { stall.Reset(limits.ObserveTimeout) })
 }
 
 func merge(q observe.ConnectionQuery, answers []answer[observe.Connections]) observe.Connections {
@@ -61,13 +75,33 @@ func merge(q observe.ConnectionQuery, answers []answer[observe.Connections]) obs
 	return all
 }
 
-func (r remote) Connections(ctx context.Context, q observe.ConnectionQuery) (observe.Connections, error) {
-	return get[observe.Connections](ctx, r, "/actors/connections?"+q.Encode())
+// listingPart is one line of a node's response to a listing. The last line has the result, and the others report progress.
+type listingPart struct {
+	Result *observe.Connections `json:"result,omitempty"`
+}
+
+func (r remote) Connections(ctx context.Context, q observe.ConnectionQuery, progress func()) (observe.Connections, error) {
+	body, err := r.call(ctx, r.node, "/actors/connections?"+q.Encode())
+	if err != nil {
+		return observe.Connections{}, err
+	}
+	defer body.Close()
+
+	for parts := json.NewDecoder(body); ; progress() {
+		var part listingPart
+		if err := parts.Decode(&part); err != nil {
+			return observe.Connections{}, err
+		}
+		if part.Result != nil {
+			_, _ = io.Copy(io.Discard, body) // the tunnel is reused only after the end of the response
+			return *part.Result, nil
+		}
+	}
 }
 
 // Connections answers the query for this node. The event loops only copy their connection records. Filtering, sorting and
 // counting happen outside the loops.
-func (l local) Connections(ctx context.Context, q observe.ConnectionQuery) (observe.Connections, error) {
+func (l local) Connections(ctx context.Context, q observe.ConnectionQuery, progress func()) (observe.Connections, error) {
 	select {
 	case l.inspections <- struct{}{}:
 		defer func() { <-l.inspections }()
@@ -75,8 +109,18 @@ func (l local) Connections(ctx context.Context, q observe.ConnectionQuery) (obse
 		return observe.Connections{}, ctx.Err()
 	}
 
-	t := newTally(q)
-	if err := l.walk(ctx, q.Closed, t.add); err != nil {
+	var mu sync.Mutex // the event loops are visited concurrently
+	t, reported := newTally(q), time.Now()
+	visit := func(batch []observe.Connection) {
+		mu.Lock()
+		defer mu.Unlock()
+		t.add(batch)
+		if time.Since(reported) >= limits.ListingProgress {
+			reported = time.Now()
+			progress()
+		}
+	}
+	if err := l.walk(ctx, q.Closed, visit); err != nil {
 		return observe.Connections{}, err
 	}
 	result, largestOmitted := t.result()
@@ -86,9 +130,7 @@ func (l local) Connections(ctx context.Context, q observe.ConnectionQuery) (obse
 
 // tally collects the answer to a query.
 type tally struct {
-	query observe.ConnectionQuery
-
-	mu        sync.Mutex
+	query     observe.ConnectionQuery
 	total     int
 	rows      ranking[observe.Connection]
 	byText    map[string]int
@@ -103,8 +145,6 @@ func newTally(q observe.ConnectionQuery) *tally {
 }
 
 func (t *tally) add(batch []observe.Connection) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
 	for i := range batch {
 		c := &batch[i]
 		if !t.query.Matches(c) {

@@ -102,3 +102,44 @@ func TestCountsAreSummedBeforeTheLimit(t *testing.T) {
 		}
 	})
 }
+
+// Listing millions of connections on busy event loops takes longer than limits.ObserveTimeout. The observer waits for
+// nodes that make progress, up to a limit, but not for a node that stalls.
+func TestSlowListingIsAwaited(t *testing.T) {
+	const step = 100 * time.Millisecond
+	for name, c := range map[string]struct {
+		steps     int
+		stalls    bool
+		wantTotal int
+		wantWait  time.Duration
+	}{
+		"slow":     {steps: 150, wantTotal: 150, wantWait: 15 * time.Second},
+		"stalled":  {steps: 100, stalls: true, wantWait: 10*time.Second + limits.ObserveTimeout},
+		"too slow": {steps: 1000, wantWait: limits.ListingMax + limits.ObserveTimeout},
+	} {
+		walk := func(ctx context.Context, _ bool, visit func([]observe.Connection)) error {
+			for i := 0; i < c.steps && ctx.Err() == nil; i++ {
+				time.Sleep(step)
+				visit([]observe.Connection{{User: "al"}})
+			}
+			if c.stalls {
+				<-ctx.Done()
+			}
+			return ctx.Err()
+		}
+		for _, query := range []string{"node=1", "node=2"} {
+			synctest.Test(t, func(t *testing.T) {
+				one, two := newCluster(nil, nil)
+				one.local.walk, two.local.walk = walk, walk
+
+				began := time.Now()
+				found, err := ask(t, one, query)
+				waited := time.Since(began)
+				if found.Total != c.wantTotal || (err == nil) != (c.wantTotal > 0) || (waited-c.wantWait).Abs() > step {
+					t.Errorf("%s, %s: %d connections after %v, %v", name, query, found.Total, waited, err)
+				}
+				time.Sleep(step) // lets the other node's walk end
+			})
+		}
+	}
+}

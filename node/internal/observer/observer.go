@@ -62,7 +62,8 @@ type Shards interface {
 // source is this node or another.
 type source interface {
 	Shards
-	Connections(ctx context.Context, q observe.ConnectionQuery) (observe.Connections, error)
+	// Connections calls progress every limits.ListingProgress while the listing advances, and never concurrently.
+	Connections(ctx context.Context, q observe.ConnectionQuery, progress func()) (observe.Connections, error)
 	Measure(ctx context.Context, period time.Duration) (observe.Top, error)
 	// Trace calls emit once the trace has begun, and then every limits.TraceEvery.
 	Trace(ctx context.Context, user string, period time.Duration, emit func([]observe.Event) error) error

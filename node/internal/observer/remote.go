@@ -38,12 +38,14 @@ func (o *Observer) Handler() http.Handler {
 	handle("GET /actors/quarantined", func(_ http.ResponseWriter, r *http.Request) (any, error) {
 		return o.local.Quarantined(r.Context())
 	})
-	handle("GET /actors/connections", func(_ http.ResponseWriter, r *http.Request) (any, error) {
+	handle("GET /actors/connections", func(w http.ResponseWriter, r *http.Request) (any, error) {
 		query, err := observe.ParseConnectionQuery(r.URL.RawQuery)
 		if err != nil {
 			return nil, err
 		}
-		return o.local.Connections(r.Context(), query)
+		progress := func() { _ = write(w, listingPart{}) } // a failed write also cancels the request
+		result, err := o.local.Connections(r.Context(), query, progress)
+		return listingPart{Result: &result}, err
 	})
 	handle("GET "+debugPath, func(_ http.ResponseWriter, r *http.Request) (any, error) {
 		return o.collectForPeer(r.Context())

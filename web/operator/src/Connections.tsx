@@ -6,6 +6,9 @@ import { Card, Table, Unanswered } from "./parts";
 /** The parameters of GET /v1/connections. */
 type Query = Record<string, string>;
 
+/** A node waits up to 24 s for a listing of millions of connections. */
+const listingTimeoutMs = 27_000;
+
 const filters = { user: "User", address: "Address", node: "Node" };
 const peerColumns = ["User", "Device", "Node", "Address", "Client", "Transport", "Age"];
 
@@ -54,7 +57,7 @@ function Answer({ query }: { query: Query }) {
   const [answer, setAnswer] = useState<Result<ConnectionList> & { query: Query }>();
   useEffect(() => {
     let current = true;
-    void get<ConnectionList>(`v1/connections?${new URLSearchParams(query).toString()}`).then((result) => {
+    void get<ConnectionList>(`v1/connections?${new URLSearchParams(query).toString()}`, listingTimeoutMs).then((result) => {
       if (current) setAnswer({ ...result, query });
     });
     return () => { current = false; };

@@ -159,7 +159,7 @@ export type Result<T> = { value: T; error?: undefined } | { value?: undefined; e
 /** A node gives up after 5 s, and then says why. */
 const timeoutMs = 7000;
 
-export const get = <T>(path: string) => call<T>("GET", path);
+export const get = <T>(path: string, waitMs?: number) => call<T>("GET", path, waitMs);
 export const post = <T = object>(path: string) => call<T>("POST", path);
 
 function request(method: string, path: string, signal?: AbortSignal): Promise<Response> {
@@ -171,10 +171,10 @@ async function errorOf(response: Response): Promise<string> {
   return ((await response.json()) as { error?: string }).error ?? `this node answered with status ${response.status}`;
 }
 
-async function call<T>(method: string, path: string): Promise<Result<T>> {
+async function call<T>(method: string, path: string, waitMs = timeoutMs): Promise<Result<T>> {
   try {
     const sent = token.value;
-    const response = await request(method, path, AbortSignal.timeout(timeoutMs));
+    const response = await request(method, path, AbortSignal.timeout(waitMs));
     // A proxy in front of the node may want a login of its own.
     refused.value = response.status === 401 && response.headers.get("WWW-Authenticate")?.startsWith("Bearer") ? sent : undefined;
     if (!response.ok) return { error: await errorOf(response) };
