@@ -25,15 +25,15 @@ const (
 	// The cost of a delivery, including its share of the reconnects and push notifications, from `rookery bench peak` on three nodes.
 	peakMicros, peakWrittenBytes = 2384, 32211
 	// From the same run: the memory of an empty node, and the additional memory for each delivery per second.
-	emptyNodeBytes, trafficMemoryBytes = 47856299, 2121413
+	emptyNodeBytes, trafficMemoryBytes = 47856299, 2135056
 	// The CPU time of a reconnect with TLS, from the cost phases of a smaller run.
 	visitMicros = 4968
 	// The CPU time of a heartbeat in the process, from `rookery bench browsers`, and in the kernel. The kernel's time is
 	// an estimate, because that benchmark simulates its sockets.
 	// A smaller run would mostly measure the wake-ups of an idle loop.
-	processHeartbeatMicros, kernelHeartbeatMicros = 14, 16
+	processHeartbeatMicros, kernelHeartbeatMicros = 15, 16
 	// The peak memory of a session with TLS 1.3, from `rookery bench browsers`, and that of its socket, from `rookery bench idle`.
-	processSessionBytes, kernelSessionBytes = 2047, 2871
+	processSessionBytes, kernelSessionBytes = 1019, 2871
 	// The disk space and memory of a queued message on one replica, from `rookery bench waiting`. The size of its row
 	// is assumed to equal its size in the log.
 	waitingRowBytes, waitingMemoryBytes = 244, 48
