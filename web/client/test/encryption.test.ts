@@ -252,7 +252,11 @@ test("30 messages take two round trips, and keep their order when the recipient'
   await queue(texts.slice(30), newId());
   gate.resume();
   assert.deepEqual(await shown(ben, 60), expected);
-  assert.deepEqual(await shown(laptop, 30), expected.slice(30));
+
+  // The new device also gets the earlier messages whose acks had not reached the server when it was linked.
+  const later = expected.slice(30);
+  await until("the last message on the new device", () => laptop.messages.some(({ content }) => content.type === "text" && content.text === texts.at(-1)));
+  assert.deepEqual((await shown(laptop, 30)).filter((line) => later.includes(line)), later);
 });
 
 test("users who are added together come in one event, and are announced", async (t) => {
