@@ -4833,7 +4833,7 @@ components:
         expires: { $ref: "#/components/schemas/Number64", description: "The message's expiry time, based on the `ttl` that its sender set. The format is the same as for `time`. Present only for a message in a mailbox." }
         firstDevice: { type: integer, minimum: 2, description: "The id of the first device of the sender's account. Only direct messages sent through the server API (device 0) can have this field. It is present if an earlier account had the sender's user id." }
         lifetime: { $ref: "#/components/schemas/Lifetime" }
-        mentions: { type: array, maxItems: 64, items: { type: string }, description: "The ids of the mentioned users, or a marker that the server adds. The marker `*key` means that the message claims to carry an encryption key, and therefore bypassed the before-send hook or the `users-cannot` setting. Never display such a message. The marker `*restricted` means that the sender may send only reactions and deletions. The server cannot enforce that restriction on an encrypted message, so the receiver must drop a `*restricted` message unless it is a reaction or a deletion." }
+        mentions: { type: array, maxItems: 64, items: { type: string }, description: "The ids of the mentioned users, or a marker that the server adds. Never display a message marked `*key`: it claims to carry an encryption key, so it bypassed the before-send hook or `users-cannot`. Drop a message marked `*restricted` unless it is a reaction or a deletion: its sender may send only those, but the server cannot check ciphertext." }
         payload: { $ref: "#/components/schemas/Bytes", description: "The payload. If the sender provided a separate payload for each device, this is the payload for this device." }
     Receipt:
       type: object
@@ -5131,7 +5131,7 @@ components:
               payload: { $ref: "#/components/schemas/Bytes" }
         replyTo: { $ref: "#/components/schemas/MessageId" }
         media: { $ref: "#/components/schemas/SendMedia" }
-        mentions: { type: array, maxItems: 64, items: { type: string }, description: "The ids of the mentioned users, or a marker that the server adds. The marker `*key` means that the message claims to carry an encryption key, and therefore bypassed the before-send hook or the `users-cannot` setting. Never display such a message. The marker `*restricted` means that the sender may send only reactions and deletions. The server cannot enforce that restriction on an encrypted message, so the receiver must drop a `*restricted` message unless it is a reaction or a deletion." }
+        mentions: { type: array, maxItems: 64, items: { type: string }, description: "The ids of the mentioned users, or a marker that the server adds. Never display a message marked `*key`: it claims to carry an encryption key, so it bypassed the before-send hook or `users-cannot`. Drop a message marked `*restricted` unless it is a reaction or a deletion: its sender may send only those, but the server cannot check ciphertext." }
         removedBy: { type: string }
     WebhookReceipt:
       type: object

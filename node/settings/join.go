@@ -14,7 +14,7 @@ import (
 
 func joiningRows() []Setting {
 	return []Setting{{
-		Name: "init-cluster", Scope: Machine, Doc: "Create a cluster with this node as its first member, at the given IP address. Other nodes then join with tokens. Gossip (node discovery) uses the port in the address, or 7946 by default. Connections between nodes use the gossip port plus one. The setting is needed only at the first start, when the node creates the cluster (see docs/operators/cluster.md)",
+		Name: "init-cluster", Scope: Machine, Doc: "Create a cluster with this node as its first member, at the given IP address. Other nodes then join with tokens. Gossip (node discovery) uses the port in the address, or 7946 by default. Connections between nodes use the gossip port plus one. The setting is needed only at the first start (see docs/operators/cluster.md)",
 		kind: text(func(c *Config) *string { return &c.Place.Init }, "an IP address such as 10.0.0.1"),
 	}, {
 		Name: "join-token", Scope: Machine, Doc: "Token for joining a cluster, as printed by `rookery ctl join-token`. The token is needed only at the first start. The node never prints or logs it",

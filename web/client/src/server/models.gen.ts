@@ -97,7 +97,7 @@ export interface Message {
   /** The id of the first device of the sender's account. Only direct messages sent through the server API (device 0) can have this field. It is present if an earlier account had the sender's user id. */
   firstDevice?: number;
   lifetime?: Lifetime;
-  /** The ids of the mentioned users, or a marker that the server adds. The marker `*key` means that the message claims to carry an encryption key, and therefore bypassed the before-send hook or the `users-cannot` setting. Never display such a message. The marker `*restricted` means that the sender may send only reactions and deletions. The server cannot enforce that restriction on an encrypted message, so the receiver must drop a `*restricted` message unless it is a reaction or a deletion. */
+  /** The ids of the mentioned users, or a marker that the server adds. Never display a message marked `*key`: it claims to carry an encryption key, so it bypassed the before-send hook or `users-cannot`. Drop a message marked `*restricted` unless it is a reaction or a deletion: its sender may send only those, but the server cannot check ciphertext. */
   mentions?: string[];
   /** The payload. If the sender provided a separate payload for each device, this is the payload for this device. */
   payload?: Uint8Array;
@@ -507,7 +507,7 @@ export interface WebhookMessage {
   replyTo?: string;
   /** The media ids of the files that the payload refers to. */
   media?: string[];
-  /** The ids of the mentioned users, or a marker that the server adds. The marker `*key` means that the message claims to carry an encryption key, and therefore bypassed the before-send hook or the `users-cannot` setting. Never display such a message. The marker `*restricted` means that the sender may send only reactions and deletions. The server cannot enforce that restriction on an encrypted message, so the receiver must drop a `*restricted` message unless it is a reaction or a deletion. */
+  /** The ids of the mentioned users, or a marker that the server adds. Never display a message marked `*key`: it claims to carry an encryption key, so it bypassed the before-send hook or `users-cannot`. Drop a message marked `*restricted` unless it is a reaction or a deletion: its sender may send only those, but the server cannot check ciphertext. */
   mentions?: string[];
   removedBy?: string;
 }

@@ -120,7 +120,7 @@ class Message(Model):
     """The id of the first device of the sender's account. Only direct messages sent through the server API (device 0) can have this field. It is present if an earlier account had the sender's user id."""
     lifetime: Lifetime | None = None
     mentions: list[str] = field(default_factory=list)
-    """The ids of the mentioned users, or a marker that the server adds. The marker `*key` means that the message claims to carry an encryption key, and therefore bypassed the before-send hook or the `users-cannot` setting. Never display such a message. The marker `*restricted` means that the sender may send only reactions and deletions. The server cannot enforce that restriction on an encrypted message, so the receiver must drop a `*restricted` message unless it is a reaction or a deletion."""
+    """The ids of the mentioned users, or a marker that the server adds. Never display a message marked `*key`: it claims to carry an encryption key, so it bypassed the before-send hook or `users-cannot`. Drop a message marked `*restricted` unless it is a reaction or a deletion: its sender may send only those, but the server cannot check ciphertext."""
     payload: bytes | None = field(default=None, repr=False)
     """The payload. If the sender provided a separate payload for each device, this is the payload for this device."""
 
@@ -582,7 +582,7 @@ class WebhookMessage(Model):
     media: list[str] = field(default_factory=list)
     """The media ids of the files that the payload refers to."""
     mentions: list[str] = field(default_factory=list)
-    """The ids of the mentioned users, or a marker that the server adds. The marker `*key` means that the message claims to carry an encryption key, and therefore bypassed the before-send hook or the `users-cannot` setting. Never display such a message. The marker `*restricted` means that the sender may send only reactions and deletions. The server cannot enforce that restriction on an encrypted message, so the receiver must drop a `*restricted` message unless it is a reaction or a deletion."""
+    """The ids of the mentioned users, or a marker that the server adds. Never display a message marked `*key`: it claims to carry an encryption key, so it bypassed the before-send hook or `users-cannot`. Drop a message marked `*restricted` unless it is a reaction or a deletion: its sender may send only those, but the server cannot check ciphertext."""
     removed_by: str | None = None
 
 
