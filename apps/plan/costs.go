@@ -17,26 +17,26 @@ import (
 // measured has each scenario's costs on one node and on three. Their ratio scales the result of a
 // one-node benchmark.
 var measured = map[string]struct{ one, three delivery }{
-	"phones": {one: delivery{464, 4251}, three: delivery{2194, 27548}},
-	"pairs":  {one: delivery{19, 615}, three: delivery{45, 2056}},
+	"phones": {one: delivery{1133, 4961}, three: delivery{3790, 19740}},
+	"pairs":  {one: delivery{27, 727}, three: delivery{53, 1795}},
 }
 
 const (
 	// The cost of a delivery, including its share of the reconnects and push notifications, from `rookery bench peak` on three nodes.
-	peakMicros, peakWrittenBytes = 2384, 32211
+	peakMicros, peakWrittenBytes = 5074, 23129
 	// From the same run: the memory of an empty node, and the additional memory for each delivery per second.
-	emptyNodeBytes, trafficMemoryBytes = 47856299, 2135056
+	emptyNodeBytes, trafficMemoryBytes = 45748224, 1793900
 	// The CPU time of a reconnect with TLS, from the cost phases of a smaller run.
-	visitMicros = 4968
+	visitMicros = 10437
 	// The CPU time of a heartbeat in the process, from `rookery bench browsers`, and in the kernel. The kernel's time is
 	// an estimate, because that benchmark simulates its sockets.
 	// A smaller run would mostly measure the wake-ups of an idle loop.
 	processHeartbeatMicros, kernelHeartbeatMicros = 15, 16
 	// The peak memory of a session with TLS 1.3, from `rookery bench browsers`, and that of its socket, from `rookery bench idle`.
-	processSessionBytes, kernelSessionBytes = 1019, 2871
+	processSessionBytes, kernelSessionBytes = 1019, 2789
 	// The disk space and memory of a queued message on one replica, from `rookery bench waiting`. The size of its row
 	// is assumed to equal its size in the log.
-	waitingRowBytes, waitingMemoryBytes = 244, 48
+	waitingRowBytes, waitingMemoryBytes = 210, 39
 	// The design targets of the setting history: bytes besides the payload, and the factor on CPU.
 	historyRowBytes, historyCPU = 200, 1.3
 	// What a user with 12 contacts and two groups takes in one replica's row cache, and the default of row-cache.
