@@ -159,7 +159,7 @@ func (b *bench) runDrive(ctx context.Context, name string, d drive) (p report.Ph
 			return p, err
 		}
 	}
-	if err := f.settle(ctx, 2*time.Minute); err != nil {
+	if err := f.settle(ctx, settleTimeout); err != nil {
 		return p, err
 	}
 	if f.book.open > 0 {
@@ -180,6 +180,9 @@ type task struct {
 	took func() (from, to int64)
 	of   counted
 }
+
+// settleTimeout limits each wait for the remaining messages of a phase.
+const settleTimeout = 2 * time.Minute
 
 // stuck is how long a task may go without an event before it is abandoned.
 const stuck = time.Minute

@@ -12,7 +12,8 @@ import (
 
 const (
 	offlineShare = 0.1
-	// lastDeliveries is how long after a phase the offline users return, so that they delay none of its messages.
+	// lastDeliveries is how long the server must have been silent after a phase before the offline users return. They then
+	// delay none of the phase's messages, and do not log in while an overloaded server still has a backlog for them.
 	lastDeliveries = 500 * time.Millisecond
 )
 
@@ -68,7 +69,9 @@ func (b *bench) phonesPhase(ctx context.Context, all people.Population, name str
 		return report.Phase{}, err
 	}
 	return b.runDrive(ctx, name, drive{rate: messages, during: during, halted: func() error {
-		if err := b.fleet.runFor(ctx, lastDeliveries); err != nil {
+		f, halted := b.fleet, b.fleet.now()
+		isSilent := func() bool { return f.now()-max(f.event, halted) > int64(lastDeliveries) }
+		if _, err := f.until(ctx, settleTimeout, isSilent); err != nil {
 			return err
 		}
 		return b.connect(ctx, all.Connected, all.All)

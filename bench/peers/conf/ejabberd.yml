@@ -1,11 +1,12 @@
 # XMPP over WebSocket without TLS, stream management and offline storage, as the
 # package configures them, with what limits a load test lifted: the shaper,
-# fail2ban, and the number of messages that are stored for a user. Passwords are
-# plain, so that no hashing is measured at connect. A room takes any number of
-# occupants, and does not send each the presence of all others.
+# fail2ban, the size of the caches, and the number of messages that are stored for
+# a user. Passwords are plain, so that no hashing is measured at connect. A room
+# takes any number of occupants, and does not send each the presence of all others.
 hosts:
   - "@HOST@"
 loglevel: warning
+cache_size: infinity
 listen:
   -
     port: @PORT@
